@@ -14,7 +14,7 @@ earlier_programs="a folder with the previous release's programs"
 consensus='crates/consensus/ crates/node/core/ crates/chain/seal/ crates/chain/ledger/src/stake'
 database='crates/node/sqlite/ crates/node/storage/ migrations/node/'
 operations='services/validator/src/ services/node/src/tools services/node/src/stake services/node/src/amendments'
-wallet='wallet/hot/ services/wallet/ migrations/wallet/'
+wallet='wallet/rules/ wallet/hot/ services/wallet/ migrations/wallet/'
 exchange="$wallet testing/acceptance/tests/exchange/ testing/acceptance/tests/replicated_volume.py testing/faults/src/replica.c"
 
 # Sweeps with a build of their own.
@@ -54,7 +54,7 @@ sweep rolling-upgrade 'an upgrade from the previous release, one machine at a ti
     'crates/node/gossip/ crates/consensus/members/ crates/chain/seal/' \
     'needs_variable SYNOD_EARLIER_BIN "$earlier_programs"; acceptance test_rolling_upgrade.py test_closed_network.py'
 sweep previous-payments 'what random requests store, against what the previous release stores' \
-    'wallet/hot/src/hot/spending wallet/hot/src/request wallet/cli/src/commands/send services/wallet/src/http/payments services/wallet/src/spend' \
+    'wallet/hot/src/hot/spending wallet/rules/src/request wallet/cli/src/commands/send services/wallet/src/http/payments services/wallet/src/spend' \
     'needs_variable SYNOD_EARLIER_BIN "$earlier_programs"; SYNOD_SWEEP_SEED=$seed SYNOD_REQUESTS=$(scaled 150 30) acceptance test_previous_payments.py'
 
 # Ledger and storage.

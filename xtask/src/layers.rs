@@ -273,6 +273,7 @@ pub const ALLOWED: &[(&str, &[&str])] = &[
             "synod-wallet-core",
         ],
     ),
+    ("synod-wallet-rules", &["synod-api", "synod-wallet-core"]),
     (
         "synod-wallet-hot",
         &[
@@ -284,6 +285,7 @@ pub const ALLOWED: &[(&str, &[&str])] = &[
             "synod-service",
             "synod-wallet-core",
             "synod-wallet-offline",
+            "synod-wallet-rules",
         ],
     ),
     (

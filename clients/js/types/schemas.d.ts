@@ -914,7 +914,7 @@ export interface components {
             queued: number;
             /** @description Their sum. */
             queued_sat: components["schemas"]["AmountSat"];
-            /** @description Whether the wallet is a copy, whose queue pays nothing until its restore has ended; absent if false. */
+            /** @description Whether a restore is open, during which the queue pays nothing; absent if false. */
             restored?: boolean;
             /**
              * Format: int64

@@ -59,7 +59,7 @@ pub use self::psbts::{
     SignedPsbt, SignerKeyBody,
 };
 pub use self::reconciliation::{
-    Reconcile, Reconciliation, RestoreStep, RestoreStepKind, StepRequest,
+    Reconcile, Reconciliation, RestoreCause, RestoreStep, RestoreStepKind, StepRequest,
 };
 pub use self::records::{
     AccountBody, ImportedLabels, LabelBody, LabelPage, NewWalletBody, RenameWallet, SetLabel,

@@ -21,7 +21,7 @@ use synod_service::{
 use synod_wallet_hot::request::Caller;
 use utoipa_axum::router::OpenApiRouter;
 
-use crate::{Wallets, error::of_hot, problems::ScopeProblem, wallets::tokens::PREFIX};
+use crate::{Wallets, error::of_hot, wallets::tokens::PREFIX};
 
 /// Lets only authorized requests through to some routes, each with its [`Caller`] as an extension.
 pub(crate) fn protect(
@@ -63,30 +63,22 @@ async fn authorize(
     if !matches!(*request.method(), Method::GET | Method::HEAD)
         && let Some((name, token)) = name.zip(grant.caller.token())
     {
-        check_confirmed(&wallets, &name, &token.id).await?;
+        let wallet = wallets.find(&name).await?;
+        wallet
+            .hot()
+            .permits()
+            .use_token(&token.id)
+            .await
+            .map_err(of_hot)?;
     }
 
     request.extensions_mut().insert(grant.caller);
     run_until(&grant.ended, request, next).await
 }
 
-fn unknown_token() -> ApiError {
+pub(crate) fn unknown_token() -> ApiError {
     let detail = "The wallet token is unknown or revoked, or this is not a route of its wallet.";
     ApiError::new(StatusCode::UNAUTHORIZED, code::UNAUTHORIZED, detail)
-}
-
-/// Refuses a token that a copy of the wallet or of its token file has brought back, since it may have been revoked.
-async fn check_confirmed(wallets: &Wallets, name: &str, id: &str) -> Result<(), ApiError> {
-    let wallet = wallets.find(name).await?;
-    if wallet.hot().is_token_revoked(id).await.map_err(of_hot)? {
-        return Err(unknown_token());
-    }
-    if wallet.hot().is_token_held(id).await.map_err(of_hot)? {
-        let detail = "The wallet is a copy, so this token can only read until the operator has confirmed it.";
-        let hint = "With the operator's token, GET /v1/wallets/{name}/reconciliation lists the open steps.";
-        return Err(ScopeProblem::Unconfirmed.error(detail).with_hint(hint));
-    }
-    Ok(())
 }
 
 /// Returns the wallet in the path, decoded as the handler will see it.

@@ -13,7 +13,7 @@ synod_service::problems! {
 
     /// Why no address is issued.
     AddressProblem {
-        /// The wallet was restored, and needs `min_index`
+        /// The wallet may lack addresses that were issued, and needs `min_index`
         Restored = 409 => "addresses-restored",
         /// Another wallet has replaced this one
         Retired = 409 => "wallet-retired",
@@ -67,7 +67,7 @@ synod_service::problems! {
     ScopeProblem {
         /// The wallet token's scope does not include this route
         Insufficient = 403 => "insufficient-scope",
-        /// The wallet is a copy, and its operator has not confirmed the token
+        /// The token may have been revoked, and the operator has not confirmed it
         Unconfirmed = 403 => "token-restored",
     }
 
@@ -127,7 +127,7 @@ synod_service::problems! {
     RestoredPaymentProblem {
         /// A spend that no stored request explains has the same recipients
         MaybePaid = 409 => "payment-restored",
-        /// The wallet is a copy, and the request waits for a step of its restore
+        /// The request waits for a step of the wallet's restore
         RestoreOpen = 409 => "restore-open",
     }
 

@@ -2,6 +2,7 @@
 
 use synod_api::wallet::SweepBody;
 use synod_service::ApiError;
+use synod_wallet_core::psbt::Overrides;
 use synod_wallet_core::{NETWORK, bitcoin::Address};
 use synod_wallet_hot::{
     explorer::{Explorer, ExplorerError},
@@ -104,7 +105,7 @@ impl SweepRequest<'_> {
 
     async fn sign(&self) -> Result<StoredSpend, ApiError> {
         let sweep = self.prepare(false).await?;
-        check_unattended(&sweep.review).map_err(|e| of_failure(&e))?;
+        check_unattended(&sweep.review, Overrides::default()).map_err(|e| of_failure(&e))?;
         let branch = if sweep.body.scan_incomplete {
             INCOMPLETE
         } else {

@@ -265,7 +265,11 @@ impl Wallets {
         }
         let access = self.read_access(&registry, name)?;
         drop(registry);
-        self.insert(name, access).await
+        let opened = self.insert(name, access).await;
+        if opened.as_ref().is_err_and(WalletsError::is_held) {
+            self.supervise(name).await;
+        }
+        opened
     }
 
     /// Opens a wallet of the directory with its keys, for a time or until the service stops. The last call counts.
@@ -392,7 +396,9 @@ impl Wallets {
             return Ok(Arc::clone(wallet));
         }
         let _loading = self.loading.acquire().await;
-        let hot = self.open_database(name, &opening).await?;
+        let mut hot = self.open_database(name, &opening).await?;
+        hot.serve(self.has_test_file(name)).await?;
+        self.adopt_tokens(&hot).await?;
         let webhooks = hot.webhooks().list().await.map_err(HotError::from)?;
         let mut registry = self.registry.lock().await;
         if !registry.open.contains_key(name)

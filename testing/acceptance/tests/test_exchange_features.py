@@ -42,7 +42,7 @@ def test_each_route_that_can_move_money_is_an_action_or_has_a_reason():
 
 
 def test_all_advice_to_make_a_new_request_is_followed():
-    texts = [text.replace('\\"', '"') for path, text in messages() if path.startswith(("wallet/hot/", "services/wallet/"))]
+    texts = [text.replace('\\"', '"') for path, text in messages() if path.startswith(("wallet/rules/", "wallet/hot/", "services/wallet/"))]
     phrases = hints.REFUSALS | hints.ACTIONS
     assert [phrase for phrase in phrases if not any(phrase in text for text in texts)] == []
     advice = [text for text in texts if re.search(r"([Uu]se|with) a new (request id|key)|( and|,) queue ", text)]

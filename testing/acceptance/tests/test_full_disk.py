@@ -64,7 +64,7 @@ def test_a_request_takes_effect_once_wherever_the_disk_fills_up(tmp_path, reques
         """Repeats a request with space for one more page each time, so that each of its commits fails."""
         file = tmp_path / "own" / file
         size = file.stat().st_size if file.exists() else 0
-        for pages in range(200):
+        for pages in range(1000):
             resource.prlimit(service.child.pid, resource.RLIMIT_FSIZE, (size + 4096 * pages, resource.RLIM_INFINITY))
             try:
                 response = wallet.call(method, path, body, path)

@@ -17,7 +17,7 @@ from copied_files import as_disk_snapshot
 from exchange.customers import Exchange
 from exchange.deployment import Service as Program
 from network import Person, Services, get, wait_for
-from restoring import declare, reconcile
+from restoring import answer, declare, reconcile
 
 # For a test that signs a PSBT, backs the wallet up, renames it, starts it locked, or needs its seed words or the CLI.
 # Also for one that matches spends with several recipients: a wallet without a keystore does not shuffle its outputs,
@@ -36,13 +36,18 @@ class Shop:
         self.program = Program(folder, variables, "synod-wallet", "serve")
         self.payee = Script(b"\x00\x14" + random.Random(folder.name).randbytes(20)).address(NETWORKS["regtest"])
 
-    def create(self, has_keystore):
-        """A keystore costs a key derivation now and at each restore. Without one the service loads the keys when it starts."""
+    def create(self, has_keystore, heeds_spends=False):
+        """A keystore costs a key derivation now and at each restore. Without one the service loads the keys when it starts.
+
+        Unless it `heeds_spends`, a forgotten spend opens no restore, so that a test sees what the spend blocks by itself.
+        """
         self.program.start()
         token = (self.program.data / "wallet.token").read_text().strip()
         self.service, self.wallet = Service(self.program.url, token), Wallet(self.program.url, token, "shop")
         if has_keystore:
             self.words = self.service.call("POST", "/v1/wallets", {"name": "shop", "passphrase": WALLET_PASSPHRASE})["seed_words"]
+            if not heeds_spends:
+                answer(self.wallet, keys_used_elsewhere=True)
         else:
             self.service.call("POST", "/v1/test-wallets", {"alias": "shop", "load_on_startup": True})
         self.unlock_options = ("--unlock", f"shop={self.folder / 'password'}") if has_keystore else ()

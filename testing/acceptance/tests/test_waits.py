@@ -123,6 +123,19 @@ def test_a_held_wallet_is_reported_and_read_while_the_others_pay(service, networ
     wait_for("the end of the alert", lambda: service.gauge("held_wallets") == 0, LIMIT_S)
 
 
+def test_a_closed_wallet_that_is_held_is_reported_and_delays_no_broadcast(service):
+    service.person.hot("create", "idle")
+    service.ok("GET", "")
+    signed = service.ok("POST", "/staff/psbts/sign", {"psbt": service.ok("POST", "/staff/psbts", PAYMENT)["psbt"]})
+    with held(service.directory, "shop", ".sqlite.lock"):
+        body = {"psbt": signed["psbt"], "broadcast": True}
+        assert request("POST", f"http://{service.address}/v1/psbts/finalize", body, bearer(service.token), 8).status == 200
+    with held(service.directory, "idle", ".sqlite.lock"):
+        assert service.send("GET", "/idle/balance").json["code"] == "wallet-held"
+        wait_for("the alert", lambda: service.gauge("held_wallets") == 1, LIMIT_S)
+    wait_for("the end of the alert", lambda: service.gauge("held_wallets") == 0, LIMIT_S)
+
+
 def test_a_service_stops_and_starts_while_a_wallet_is_held(service, network, tmp_path):
     service.ok("PUT", "/shop/payout-queue", {"max_age_s": 3})
     service.ok("POST", "/shop/payouts", PAYOUT)

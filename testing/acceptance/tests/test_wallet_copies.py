@@ -27,7 +27,7 @@ NAMESPACE = ["unshare", "--map-root-user", "--mount"]
 #: The shell functions for a script in a mount namespace. Their argument is a wallet directory.
 FUNCTIONS = """wallet() { dir=$1; shift; "$WALLET" --dir "$dir" "$@"; }
 create() { wallet $1 create shop --watch-only "$DESCRIPTOR" >&2; use $1; }
-use() { wallet $1 --offline address new >&2; }
+use() { wallet $1 --offline address new --min-index 0 >&2; }
 is_copy() { wallet $1 --offline payout queue --json | grep -c '"restored": *true' || true; }
 """
 

@@ -4,6 +4,7 @@ pub(crate) mod operations;
 
 use serde_json::json;
 use synod_wallet_hot::{
+    decide::{Refusal, Repeat},
     explorer::ExplorerError,
     hot::{Holds, HotError, PayoutError},
     responses::OutOfRange,
@@ -44,7 +45,13 @@ impl IntoFailure for HotError {
             Self::MaybeStored(txid, _) => plain
                 .hint("do not pay again unless it is missing from `synod-wallet tx list` once the disk works; retrying with the same --request-id is always safe")
                 .with_output(json!({"txid": txid}), txid.to_string()),
-            Self::MaybePaid(txid) => plain.hint(format!(
+            Self::Refused(Refusal::Repeats(repeat)) => plain.hint(match repeat {
+                Repeat::Unsent(_) => "`synod-wallet sync` sends that transaction; to pay a second time, add --allow-repeat",
+                Repeat::Draft(_) => "sign and send that PSBT; to pay the file again, give a new --request-id",
+                Repeat::Payouts(_) => "`synod-wallet payout list` shows whether they are paid; to pay the file again, give a new --request-id",
+                Repeat::Pending(_) | Repeat::Confirmed(..) | Repeat::Spent(_) => "to pay the file again, give a new --request-id",
+            }),
+            Self::Refused(Refusal::MaybePaid(txid)) => plain.hint(format!(
                 "repeat the `send` that it has paid with --restored, or, if it lacks that request's references, with --paid-by {txid} once it is final (under pow: has 6 confirmations); for other requests follow docs/wallet-restore.md; if it has paid no request, run `synod-wallet payout queue --dismiss {txid}`"
             )),
             error if error.is_held() => plain.hint(

@@ -19,6 +19,7 @@ pub mod extended_key;
 pub mod keys;
 pub mod keystore;
 pub mod labels;
+pub mod likeness;
 pub mod message;
 pub mod mnemonic;
 pub mod payment_text;

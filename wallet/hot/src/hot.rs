@@ -28,6 +28,8 @@ use synod_wallet_core::{
     keystore::KeystoreError,
     wallet::{Balance, BuildError, ChangeSet, HistoryEntry, IndexedAddress},
 };
+use synod_wallet_offline::home::{KEYSTORE_ENDING, WATCH_ONLY_ENDING};
+use synod_wallet_rules::{decide::Refusal, witness::Custody};
 use tokio::sync::Mutex;
 
 pub(crate) use self::operations::records::RecordOrder;
@@ -52,7 +54,7 @@ pub use self::{
         Batch, BatchOptions, Conditions, FileError, PayoutError, Payouts, QueuedFile, Remedy,
         Rescue, Surplus,
     },
-    restore::steps::Surroundings,
+    restore::{permits::Permits, steps::Surroundings},
     sending::{backlog::Backlog, delivery::Deliveries, payment_id::unsigned_txid},
     spending::{
         amend::{AmendRequest, MAX_ANCESTORS},
@@ -141,11 +143,9 @@ pub enum HotError {
         "this request id already has the PSBT or transaction {0}, which pays the same recipients"
     )]
     RequestInUse(Txid),
-    /// A spend that no stored request explains may have paid this one.
-    #[error(
-        "transaction {0} may have paid this request: it spends the wallet's coins, and the wallet has no record of it, as after a restore"
-    )]
-    MaybePaid(Txid),
+    /// A rule against paying twice has refused.
+    #[error(transparent)]
+    Refused(#[from] Refusal),
     /// A request cannot claim the transaction that its caller has named, for this reason.
     #[error("transaction {0} cannot be the payment of this request: {1}")]
     NotPayer(Txid, String),
@@ -191,7 +191,7 @@ impl HotError {
             Self::Lock(e) if e.kind() == std::io::ErrorKind::TimedOut => "wallet-held",
             Self::Lock(_) => "wallet-lock",
             Self::RequestMismatch | Self::RequestInUse(_) => "request-id-taken",
-            Self::MaybePaid(_) => "payment-restored",
+            Self::Refused(e) => e.code(),
             Self::RequestFailed(_) => "payment-failed",
             Self::MaybeStored(..) => "payment-uncertain",
             Self::NotFound(_) | Self::NotPayer(..) => "not-found",
@@ -219,7 +219,7 @@ impl HotError {
             Self::RequestMismatch | Self::RequestInUse(_) | Self::RequestFailed(_) => {
                 ErrorKind::Conflict
             }
-            Self::MaybePaid(_) => ErrorKind::MaybePaid,
+            Self::Refused(e) => e.kind(),
             Self::MaybeStored(..) => ErrorKind::Unsent,
             Self::NotFound(_) | Self::NotPayer(..) => ErrorKind::NotFound,
             Self::AlreadySent(_) | Self::Retired(..) | Self::UnseenFreeze(_) => ErrorKind::Refused,
@@ -248,6 +248,7 @@ impl Closer {
 pub struct HotWallet {
     name: String,
     descriptors: Descriptors,
+    custody: Custody,
     store: Store,
     ticker: Option<synod_wallet_core::amount::Ticker>,
     lock_path: PathBuf,
@@ -279,12 +280,9 @@ impl HotWallet {
         let path = Store::path(directory, name);
         let lock_path = state::locks::lock_path(directory, name);
         let _lock = lock_file(&lock_path).await?;
-        let is_new = !path.exists();
         let store = Store::open(&path, descriptors, birthday, clock).await?;
         let wallet = Self::with_store(name, descriptors, store, lock_path).await?;
-        if is_new {
-            wallet.mark_recovered().await?;
-        }
+        wallet.notice_new_database().await?;
         Ok(wallet)
     }
 
@@ -298,7 +296,20 @@ impl HotWallet {
         let wallet = load(&store, descriptors, Extent::Recent).await?;
         let revision = store.revision().await?;
         let state = Mutex::new(State::new(wallet, revision));
+        let has_file = |ending| {
+            lock_path
+                .with_file_name(format!("{name}{ending}"))
+                .try_exists()
+        };
+        let custody = if has_file(WATCH_ONLY_ENDING).map_err(HotError::Lock)? {
+            Custody::WatchOnly
+        } else if has_file(KEYSTORE_ENDING).map_err(HotError::Lock)? {
+            Custody::Keystore
+        } else {
+            Custody::Seeded
+        };
         let hot = Self {
+            custody,
             name: name.to_owned(),
             descriptors: descriptors.clone(),
             gap_limit: store.gap_limit().await?.into(),
@@ -392,20 +403,11 @@ impl HotWallet {
         Ok(self.store.payments(before, limit).await?)
     }
 
-    /// Returns the newest payments once none is being submitted, so that an unsent one has really had no response.
+    /// Puts back the input details of a PSBT of this wallet, from which its signer has removed all but the signatures.
     ///
     /// # Errors
     /// When the database fails.
-    pub async fn payments_at_rest(&self, limit: u32) -> Result<Vec<PaymentRow>, HotError> {
-        let _turn = self.turn().await?;
-        self.payments(None, limit).await
-    }
-
-    /// Restores the input details of a PSBT of this wallet, from which its signer has removed all but the signatures.
-    ///
-    /// # Errors
-    /// When the database fails.
-    pub async fn restore(&self, psbt: &mut Psbt) -> Result<(), HotError> {
+    pub async fn complete_psbt(&self, psbt: &mut Psbt) -> Result<(), HotError> {
         let locked = self.lock_around(&[&psbt.unsigned_tx]).await?;
         locked.wallet().restore(psbt);
         Ok(())

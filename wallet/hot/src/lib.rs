@@ -16,7 +16,7 @@
 //!
 //! 1. A [`request::ParsedPayment`] has the [`request::Request`] that is stored. If its key is paid already, the stored payment
 //!    is the result.
-//! 2. An [`hot::Order`] waits for the wallet's turn and selects coins. The caller can review the [`hot::Preview`].
+//! 2. An [`hot::Order`] waits for the wallet's turn, selects coins, and gets its permit from [`decide`]. The caller can review the [`hot::Preview`].
 //! 3. [`hot::Ready`] signs the transaction, and stores it before it is sent.
 //! 4. [`hot::Paid`] says whether the network has it. If that is unknown, every sync submits it again.
 //!
@@ -69,9 +69,9 @@
 //! Files in the wallet directory: `NAME.wallet` (keystore) or `NAME.watch.json`, `NAME.sqlite`
 //! (coins, history, payments and unencrypted webhook secrets; no private keys), its [marker], and lock files beside them.
 //!
-//! Imports point one way: `store`, `request`, `history` and `explorer` use nothing of `hot`, and `request` nothing of `store`.
+//! Imports point one way: `store`, `history` and `explorer` use nothing of `hot`.
 //!
-//! May depend on: `synod-input`, `synod-wallet-core`, `synod-wallet-offline` (for wallet files),
+//! May depend on: `synod-input`, `synod-wallet-core`, `synod-wallet-rules`, `synod-wallet-offline` (for wallet files),
 //! BDK's Esplora client, sqlx; of the project's other crates `synod-api`, `synod-records` and `synod-service` only.
 //! Must never depend on the ledger crates: each payment is a test of two independent implementations.
 
@@ -92,9 +92,10 @@ mod progress;
 pub mod reads;
 pub mod records;
 pub mod recovery;
-pub mod request;
 pub mod reserves;
 pub mod responses;
 pub mod staking;
 pub mod store;
 pub mod sweep;
+
+pub use synod_wallet_rules::{decide, request, restore::Restore};

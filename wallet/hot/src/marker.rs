@@ -4,7 +4,8 @@
 //! it describes another file, even if it was written into a later marker in place.
 //!
 //! Correctness: every marker is true by itself and is written through its own descriptor, so neither a crash nor a concurrent
-//! writer leaves a false one. It is not synced: a power cut leaves an earlier marker or a torn one, which proves nothing.
+//! writer leaves a false one. It is not synced: a power cut leaves an earlier marker or a torn one. The *spare* marker
+//! `FILE-mark.synced` stands in for that. It is synced, and replaced only when its subject is opened.
 
 #[cfg(test)]
 mod tests;
@@ -20,27 +21,17 @@ use std::{
 use synod_service::atomic_file::{private, with_suffix};
 use synod_wallet_core::bitcoin::hashes::{Hash as _, sha256};
 use synod_wallet_offline::home::DATABASE_ENDING;
+pub use synod_wallet_rules::witness::Marking;
+use synod_wallet_rules::witness::Version;
 
 /// The most that is read of a marker, in bytes.
 const MAX_BYTES: u64 = 256;
-
-/// What a marker shows.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Evidence {
-    /// It is the file that was written, when its subject had at least this revision.
-    Original(i64),
-    /// It describes another file.
-    Copied,
-    /// There is no marker.
-    Missing,
-    /// It is incomplete, as after a power cut.
-    Torn,
-}
 
 /// The marker of a file.
 #[derive(Debug, Clone)]
 pub struct Marker {
     subject: PathBuf,
+    ending: &'static str,
 }
 
 impl Marker {
@@ -48,6 +39,15 @@ impl Marker {
     pub fn of(subject: &Path) -> Self {
         Self {
             subject: subject.to_owned(),
+            ending: "-mark",
+        }
+    }
+
+    /// Names the spare marker of the same file.
+    pub(crate) fn spare(&self) -> Self {
+        Self {
+            ending: "-mark.synced",
+            ..self.clone()
         }
     }
 
@@ -55,33 +55,39 @@ impl Marker {
     ///
     /// # Errors
     /// When it exists and cannot be read.
-    pub fn read(&self) -> io::Result<Evidence> {
+    pub fn read(&self) -> io::Result<Marking> {
         let file = match File::open(self.path()) {
-            Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Evidence::Missing),
+            Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Marking::Missing),
             opened => opened?,
         };
         let mut bytes = Vec::new();
         (&file).take(MAX_BYTES).read_to_end(&mut bytes)?;
         let present = self.identify(&file)?;
         Ok(match decode(&bytes) {
-            Some((written, revision)) if written.is(present) => Evidence::Original(revision),
-            Some(_) => Evidence::Copied,
-            None => Evidence::Torn,
+            Some((written, version)) if written.is(present) => Marking::Original(version),
+            Some(_) => Marking::Copied,
+            None => Marking::Torn,
         })
     }
 
-    /// Replaces the marker, and makes the new file's name durable. The subject must have `revision` on disk.
+    /// Replaces the marker with one that fits any version of its subject, and makes the new file's name durable.
     ///
     /// # Errors
     /// When the system refuses.
-    pub fn create(&self, revision: i64) -> io::Result<()> {
-        self.write(revision)?;
+    pub fn create(&self) -> io::Result<()> {
+        self.write(Version::default(), false)?;
         File::open(self.directory())?.sync_all()
     }
 
-    /// Replaces a marker that is not copied. A failure is only logged, because the earlier marker stays true.
-    pub(crate) fn replace(&self, revision: i64) {
-        match self.write(revision) {
+    /// As [`Self::create`], and makes the contents durable instead of the name.
+    pub(crate) fn write_synced(&self) -> io::Result<()> {
+        self.write(Version::default(), true)
+    }
+
+    /// Replaces a marker that is not copied. The subject must have `version` on disk. A failure is only logged, because the earlier
+    /// marker stays true.
+    pub(crate) fn replace(&self, version: Version) {
+        match self.write(version, false) {
             Ok(()) => {}
             // Another writer has taken the temporary name, and replaces the marker.
             Err(error)
@@ -94,19 +100,19 @@ impl Marker {
 
     /// Makes all earlier copies recognizable, unless this is one of them.
     pub fn renew(&self) {
-        if let Ok(Evidence::Original(revision)) = self.read() {
-            self.replace(revision);
+        if let Ok(Marking::Original(version)) = self.read() {
+            self.replace(version);
         }
     }
 
     /// Writes a marker if there is none. The subject must never have had one.
     pub(crate) fn begin(&self) {
-        if matches!(self.read(), Ok(Evidence::Missing)) {
-            self.replace(0);
+        if matches!(self.read(), Ok(Marking::Missing)) {
+            self.replace(Version::default());
         }
     }
 
-    fn write(&self, revision: i64) -> io::Result<()> {
+    fn write(&self, version: Version, is_synced: bool) -> io::Result<()> {
         let (path, subject) = (self.path(), fs::metadata(&self.subject)?);
         let temporary = with_suffix(&path, ".new");
         // A crash can leave it behind. If it cannot be removed, creating it reports that.
@@ -117,8 +123,11 @@ impl Marker {
             .open(&temporary)?;
         // Root may use another user's wallet, who must still be able to read the marker. Nobody else can change an owner.
         let _ = fchown(&file, Some(subject.uid()), Some(subject.gid()));
-        let text = encode(self.identify(&file)?, revision);
+        let text = encode(self.identify(&file)?, version);
         file.write_all(text.as_bytes())?;
+        if is_synced {
+            file.sync_all()?;
+        }
         fs::rename(temporary, path)
     }
 
@@ -132,7 +141,7 @@ impl Marker {
     }
 
     fn path(&self) -> PathBuf {
-        with_suffix(&self.subject, "-mark")
+        with_suffix(&self.subject, self.ending)
     }
 
     fn directory(&self) -> PathBuf {
@@ -155,7 +164,12 @@ pub fn accept_databases(directory: &Path) -> io::Result<()> {
             .to_string_lossy()
             .ends_with(DATABASE_ENDING)
         {
-            Marker::of(&entry.path()).write(0)?;
+            let marker = Marker::of(&entry.path());
+            // The next opening writes another, so that this syncs no file.
+            if marker.spare().read()? == Marking::Copied {
+                fs::remove_file(marker.spare().path())?;
+            }
+            marker.write(Version::default(), false)?;
         }
     }
     File::open(directory)?.sync_all()
@@ -190,24 +204,30 @@ fn birth_time(metadata: &Metadata) -> u64 {
     since.map_or(0, |it| it.as_nanos().try_into().unwrap_or(0))
 }
 
-fn encode(identity: Identity, revision: i64) -> String {
+fn encode(identity: Identity, version: Version) -> String {
     let Identity {
         inode,
         born,
         directory_born,
     } = identity;
-    let fields = format!("{inode} {born} {directory_born} {revision}");
+    let mut fields = format!("{inode} {born} {directory_born} {}", version.generation);
+    if version.database != 0 {
+        fields = format!("{fields} {}", version.database);
+    }
     format!("{fields} {}\n", sha256::Hash::hash(fields.as_bytes()))
 }
 
-fn decode(bytes: &[u8]) -> Option<(Identity, i64)> {
+fn decode(bytes: &[u8]) -> Option<(Identity, Version)> {
     let text = std::str::from_utf8(bytes).ok()?;
-    let mut fields = text.split(' ');
+    let mut fields = text.rsplit_once(' ')?.0.split(' ');
     let identity = Identity {
         inode: fields.next()?.parse().ok()?,
         born: fields.next()?.parse().ok()?,
         directory_born: fields.next()?.parse().ok()?,
     };
-    let revision = fields.next()?.parse().ok()?;
-    (encode(identity, revision) == text).then_some((identity, revision))
+    let version = Version {
+        generation: fields.next()?.parse().ok()?,
+        database: fields.next().map_or(Ok(0), str::parse).ok()?,
+    };
+    (encode(identity, version) == text).then_some((identity, version))
 }

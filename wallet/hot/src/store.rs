@@ -11,6 +11,7 @@ mod backlog;
 mod batch;
 mod change_set;
 mod checkpoint;
+mod commit;
 mod conflicts;
 mod connect;
 mod consolidation;
@@ -35,6 +36,7 @@ mod payout_queue;
 mod payouts;
 pub(crate) mod raw_list;
 pub(crate) mod recipient_labels;
+mod repeats;
 mod requests;
 mod responses;
 pub(crate) mod restore;
@@ -52,8 +54,10 @@ pub(crate) mod summaries;
 mod surplus;
 #[cfg(test)]
 mod tests;
+mod tokens;
 mod wal;
 mod webhooks;
+mod witness;
 mod work;
 
 use std::{
@@ -92,7 +96,7 @@ pub(crate) use self::{
     payout_file::FileAdmission,
     payout_queue::UNECONOMICAL,
     payouts::{Admission, PayoutRow},
-    restore::NewSpend,
+    restore::{NewSpend, Standing},
     status::Status,
 };
 use crate::clock::{Clock, Times};
@@ -124,9 +128,9 @@ pub enum StoreError {
     /// The database belongs to other descriptors.
     #[error("the wallet database belongs to another wallet")]
     OtherWallet,
-    /// Another file was put beside the WAL of a program that did not close the database.
+    /// The WAL of a program that did not close the database is beside another file, or none.
     #[error(
-        "{0}-wal belongs to another version of {0}, so neither was opened; put that version back. Or move the -wal file away, which may hold the newest payments, and declare this copy with `synod-wallet payout queue --restored`"
+        "{0}-wal belongs to another version of {0}, or that file is missing or damaged, so nothing was opened; put that version back. Or move the -wal file away, which may hold the newest payments, and declare this copy with `synod-wallet payout queue --restored`"
     )]
     ForeignWal(PathBuf),
     /// A migration is due, and another process has the database open.
@@ -221,8 +225,7 @@ pub struct Store {
     checked_at: Arc<AtomicU64>,
     /// `None` in the main database.
     link: Option<Arc<networks::Link>>,
-    marker: Arc<copies::OpenMarker>,
-    stamper: Arc<wal::Stamper>,
+    writer: Arc<commit::Writer>,
     access: Arc<access::Access>,
     pub(crate) clock: Clock,
 }
@@ -248,8 +251,7 @@ impl Store {
             connection: Arc::new(Mutex::new(Some(connection))),
             checked_at: Arc::default(),
             link: None,
-            marker: copies::OpenMarker::of(path),
-            stamper: wal::Stamper::of(path),
+            writer: Arc::new(commit::Writer::of(path)),
             access: Arc::default(),
             clock,
         };
@@ -279,7 +281,7 @@ impl Store {
         Ok(())
     }
 
-    /// Waits for exclusive use of the connection.
+    /// Waits for exclusive use of the connection. Changes go through `commit` instead.
     ///
     /// Correctness: its thread runs commands in order, so the rollback of a dropped transaction precedes the next use.
     async fn connection(&self) -> Result<MappedMutexGuard<'_, SqliteConnection>, sqlx::Error> {
@@ -290,33 +292,25 @@ impl Store {
             MutexGuard::try_map(guard, Option::as_mut).map_err(|_| sqlx::Error::PoolClosed)?;
         synod_schema::recover(&mut connection).await?;
         self.access.apply(&mut connection).await?;
-        // A wallet on a full disk can still be read. The next use tries again.
-        if let Err(error) = self.stamper.follow(&mut connection).await {
-            tracing::debug!(%error, "the wallet database was not stamped");
-            synod_schema::recover(&mut connection).await?;
-        }
         Ok(connection)
     }
 
     /// Writes whose database this is, or checks it.
     async fn claim(&self, descriptors: &Descriptors, birthday: u32) -> Result<(), StoreError> {
-        let insert = "INSERT INTO wallet (id, network, external, internal, birthday, revision) \
-             VALUES (1, 'regtest', ?, ?, ?, 0) ON CONFLICT (id) DO NOTHING";
-        sqlx::query(insert)
-            .bind(descriptors.external())
-            .bind(descriptors.internal())
-            .bind(birthday)
-            .execute(&mut *self.connection().await?)
-            .await?;
-        let row = sqlx::query("SELECT external, internal FROM wallet WHERE id = 1")
-            .fetch_one(&mut *self.connection().await?)
-            .await?;
-        let (external, internal): (String, String) =
-            (row.try_get("external")?, row.try_get("internal")?);
-        if external != descriptors.external() || internal != descriptors.internal() {
-            return Err(StoreError::OtherWallet);
+        let query = sqlx::query_as("SELECT external, internal FROM wallet WHERE id = 1");
+        let stored: Option<(String, String)> =
+            query.fetch_optional(&mut *self.connection().await?).await?;
+        match stored {
+            Some(it) if it.0 == descriptors.external() && it.1 == descriptors.internal() => Ok(()),
+            Some(_) => Err(StoreError::OtherWallet),
+            None => {
+                let insert = "INSERT INTO wallet (id, network, external, internal, birthday, revision) \
+                     VALUES (1, 'regtest', ?, ?, ?, 0)";
+                let insert = sqlx::query(insert).bind(descriptors.external());
+                let insert = insert.bind(descriptors.internal()).bind(birthday);
+                self.run(insert).await.map(drop)
+            }
         }
-        Ok(())
     }
 
     /// Returns the number of writes so far.
@@ -437,10 +431,9 @@ impl Store {
 
     /// Returns whether the wallet is synced to this position, and if so renews an old time of its last sync.
     async fn touch_at(&self, position: SyncPosition, now: i64) -> Result<bool, StoreError> {
-        let query = "UPDATE wallet SET synced_at = ?5 WHERE abs(coalesce(synced_at, 0) - ?5) >= ?6 \
-             AND (synced_height, watched_external, watched_internal, coinbase_maturity) IS (?1, ?2, ?3, ?4); \
-             SELECT (synced_height, watched_external, watched_internal, coinbase_maturity) IS (?1, ?2, ?3, ?4) FROM wallet";
-        Ok(sqlx::query_scalar(query)
+        let query = "SELECT (synced_height, watched_external, watched_internal, coinbase_maturity) IS (?, ?, ?, ?), \
+             abs(coalesce(synced_at, 0) - ?) >= ? FROM wallet";
+        let (is_there, is_old): (bool, bool) = sqlx::query_as(query)
             .bind(position.height)
             .bind(position.external)
             .bind(position.internal)
@@ -448,49 +441,12 @@ impl Store {
             .bind(now)
             .bind(SYNC_TIME_INTERVAL)
             .fetch_one(&mut *self.connection().await?)
-            .await?)
-    }
-
-    /// Runs a writing transaction that awaits nothing but the database; returns the new revision. `work` may return its last
-    /// statements as a [`Batch`].
-    async fn write<F, T>(&self, work: F) -> Result<i64, StoreError>
-    where
-        F: AsyncFnOnce(&mut SqliteConnection) -> Result<T, StoreError>,
-        T: Into<Batch>,
-    {
-        let written = self.write_unversioned(async |connection| {
-            let mut batch: Batch = work(connection).await?.into();
-            batch.add("UPDATE wallet SET revision = revision + 1 WHERE id = 1 RETURNING revision");
-            let revision = batch.fetch_number(connection).await?;
-            self.marker.postpone();
-            Ok(revision)
-        });
-        let revision = written.await?;
-        self.marker.record(revision);
-        // The commit is durable, so this must not fail the operation. The next write tries again.
-        if let Err(error) = self.update_main().await {
-            tracing::warn!(%error, "the wallet's main database was not updated");
+            .await?;
+        if is_there && is_old {
+            self.run(sqlx::query("UPDATE wallet SET synced_at = ?").bind(now))
+                .await?;
         }
-        Ok(revision)
-    }
-
-    /// As `write`, for data that no process caches: the revision stays, so the wallet is not reloaded.
-    async fn write_unversioned<F, T>(&self, work: F) -> Result<T, StoreError>
-    where
-        F: AsyncFnOnce(&mut SqliteConnection) -> Result<T, StoreError>,
-    {
-        let mut connection = self.connection().await?;
-        let mut transaction = connection.begin_with("BEGIN IMMEDIATE").await?;
-        let done = work(&mut transaction).await?;
-        transaction.commit().await?;
-        Ok(done)
-    }
-
-    /// Runs statements without parameters, on data that no process caches.
-    async fn execute(&self, statements: &'static str) -> Result<(), StoreError> {
-        let query = sqlx::query(statements);
-        query.execute(&mut *self.connection().await?).await?;
-        Ok(())
+        Ok(is_there)
     }
 
     /// Returns whether no clone shares the connection.

@@ -195,7 +195,11 @@ impl From<PsbtError> for Failure {
         match flags {
             Some(mut flags) => {
                 flags.dedup();
-                failure.hint(format!("if you are sure: {}", flags.join(" ")))
+                let hint = format!("if you are sure: {}", flags.join(" "));
+                failure.hint(match flags.contains(&"--allow-repeat") {
+                    true => format!("{hint}; a payment with a new --reference needs no override, if the earlier ones have one too"),
+                    false => hint,
+                })
             }
             None => {
                 let mut hints = findings.iter().filter_map(psbt::Finding::hint);

@@ -246,6 +246,7 @@ impl Home {
             let message = format!("wallet '{}' already exists", name.as_str());
             return Err(Failure::new(Exit::Refused, "wallet-exists", message));
         }
+        self.check_no_wal(&name)?;
         Ok(name)
     }
 

@@ -35,13 +35,7 @@ fn every_program_is_packaged_for_users() {
 #[test]
 fn imports_within_the_wallet_library_point_one_way() {
     let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("../wallet/hot/src");
-    for (module, forbidden) in [
-        ("store", "hot"),
-        ("request", "hot"),
-        ("request", "store"),
-        ("history", "hot"),
-        ("explorer", "hot"),
-    ] {
+    for (module, forbidden) in [("store", "hot"), ("history", "hot"), ("explorer", "hot")] {
         let mut paths = vec![source.join(module), source.join(format!("{module}.rs"))];
         while let Some(path) = paths.pop() {
             if let Ok(entries) = fs::read_dir(&path) {

@@ -254,7 +254,7 @@ pub struct PayoutQueue {
     /// Whether the service needs the wallet's passphrase before it can pay; absent on the command line.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub locked: Option<bool>,
-    /// Whether the wallet is a copy, whose queue pays nothing until its restore has ended; absent if false.
+    /// Whether a restore is open, during which the queue pays nothing; absent if false.
     #[serde(default, skip_serializing_if = "super::is_false")]
     pub restored: bool,
     /// Spends that no stored request explains, as after a restore of the wallet's files. The requests that they may have paid

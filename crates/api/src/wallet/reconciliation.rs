@@ -1,4 +1,4 @@
-//! What a copy of a wallet needs from its operator: `/v1/wallets/{name}/reconciliation`.
+//! What the restore of a wallet needs from its operator: `/v1/wallets/{name}/reconciliation`.
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -9,10 +9,31 @@ use crate::HashHex;
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[non_exhaustive]
 pub struct Reconciliation {
-    /// Whether the wallet is a copy whose restore has not ended.
+    /// Whether a restore is open.
     pub restored: bool,
+    /// What has opened it; absent if none is open.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cause: Option<RestoreCause>,
+    /// Answers that settle many steps at once, each under its condition; absent if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub shortcuts: Vec<StepRequest>,
     /// The first 1,000 open steps, in order. Settling one can add or remove others, so read the list again.
     pub steps: Vec<RestoreStep>,
+}
+
+/// What has opened a restore.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "lowercase")]
+#[non_exhaustive]
+pub enum RestoreCause {
+    /// The wallet comes from a backup or from copied files.
+    Copy,
+    /// Its keys are older than its database, as after a recovery from seed words.
+    Seed,
+    /// The chain has a spend of its coins that it has not made.
+    Spend,
+    /// The operator has declared it, or the wallet was copied during a restore.
+    Declared,
 }
 
 /// Something that keeps a restore from ending, or the end itself.
@@ -93,6 +114,9 @@ pub struct Reconcile {
     pub dismiss_before: Option<String>,
     /// Skips the move of all coins. A transaction that the old machine has signed can then pay a request a second time.
     pub waive_move: bool,
+    /// Whether another program spends the wallet's coins too. Its spends then open no restore, and one that they have opened ends.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub keys_used_elsewhere: Option<bool>,
     /// Ends the restore at once, because the original was not used after the copy, as in a planned move to another disk.
     pub nothing_newer: bool,
 }

@@ -2,6 +2,7 @@
 
 use serde_json::json;
 use synod_service::ApiError;
+use synod_wallet_core::psbt::Overrides;
 use synod_wallet_core::{
     bitcoin::{Psbt, Transaction},
     contract::{AccountKey, Branch, Contract, Secret, shown_secrets},
@@ -271,7 +272,10 @@ async fn finish(
     }
     let mut psbt = spent.unsigned.psbt.clone();
     if signs {
-        let signed = state.wallets.sign_psbt(wallet.hot().name(), psbt).await;
+        let signed = state
+            .wallets
+            .sign_psbt(wallet.hot().name(), psbt, Overrides::default())
+            .await;
         psbt = signed.map_err(of_wallets)?.signed.psbt;
     }
     // A cold signer is no other party, so the broadcast of its PSBT is checked again.
@@ -296,7 +300,10 @@ async fn find_signed(
 /// Signs as the only signer, without prompting.
 fn sign_alone(wallet: &OpenWallet, unsigned: &UnsignedSpend) -> Result<Transaction, ApiError> {
     let keys = wallet.keys().map_err(of_wallets)?;
-    let approved = approve_unattended(unsigned.review(wallet.hot().descriptors()));
+    let approved = approve_unattended(
+        unsigned.review(wallet.hot().descriptors()),
+        Overrides::default(),
+    );
     let (permitted, _) = approved.map_err(|failure| of_contract_failure(&failure))?;
     contract::sign(permitted, &keys).map_err(of_spend)
 }

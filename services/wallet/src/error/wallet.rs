@@ -6,6 +6,7 @@ use axum::http::StatusCode;
 use synod_service::ApiError;
 use synod_wallet_core::{ErrorKind, wallet::BuildError};
 use synod_wallet_hot::{
+    decide::{self, Hold},
     explorer::ExplorerError,
     hot::{HotError, PayoutError},
     store::StoreError,
@@ -23,7 +24,7 @@ pub fn of_hot(error: HotError) -> ApiError {
     let code = error.code();
     let text = error.to_string();
     let hint = match &error {
-        HotError::MaybePaid(txid) => {
+        HotError::Refused(decide::Refusal::MaybePaid(txid)) => {
             return RestoredPaymentProblem::MaybePaid
                 .error(text)
                 .with("txid", txid.to_string())
@@ -48,9 +49,14 @@ pub fn of_hot(error: HotError) -> ApiError {
         }
         HotError::Payout(PayoutError::Foreign(_)) => return ScopeProblem::Insufficient.error(text),
         HotError::Retired(..) => return AddressProblem::Retired.error(text),
-        HotError::Payout(PayoutError::AddressesRestored) => {
+        HotError::Refused(decide::Refusal::Held(Hold::History | Hold::Addresses)) => {
             return AddressProblem::Restored.error(text);
         }
+        HotError::Refused(decide::Refusal::Held(Hold::Token)) => {
+            let hint = "With the operator's token, GET /v1/wallets/{name}/reconciliation lists the open steps.";
+            return ScopeProblem::Unconfirmed.error(text).with_hint(hint);
+        }
+        HotError::Refused(decide::Refusal::Revoked) => return crate::auth::unknown_token(),
         HotError::Payout(PayoutError::DuplicateSpend(..) | PayoutError::PaidPayout(..)) => {
             return DismissalProblem::Duplicate.error(text);
         }

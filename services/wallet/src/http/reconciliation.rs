@@ -13,7 +13,7 @@ use crate::{
 /// List the open steps of a restore
 ///
 /// Syncs the wallet, and lists in order what keeps its restore from ending, each with the requests that settle it. The list is
-/// empty unless the wallet is a copy.
+/// empty unless a restore is open, or a token or the highest address waits for a confirmation.
 #[utoipa::path(
     get,
     path = "/v1/wallets/{name}/reconciliation",

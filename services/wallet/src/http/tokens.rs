@@ -104,7 +104,7 @@ pub(crate) async fn create(
         .get("authorization")
         .map(HeaderValue::as_bytes)
         .unwrap_or_default();
-    // Opening a copy begins its restore, which must come before the confirmation.
+    // Opening a copy begins its restore, which would suspend the new token.
     let wallet = state.wallets.find(&name).await?;
     let token = state
         .wallets
@@ -112,7 +112,8 @@ pub(crate) async fn create(
         .await?;
     wallet
         .hot()
-        .confirm_token(&token.id)
+        .permits()
+        .add_token(&token.id)
         .await
         .map_err(of_hot)?;
     Ok((StatusCode::CREATED, Json(token)))

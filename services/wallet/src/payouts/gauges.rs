@@ -16,7 +16,7 @@ pub(super) struct Reading {
 type Measure = (&'static str, &'static str, fn(&Reading) -> u64);
 
 /// Security: no label names a wallet, because metrics need no token.
-const MEASURES: [Measure; 12] = [
+const MEASURES: [Measure; 13] = [
     (
         "synod_wallet_payouts_held",
         "Payouts that wait for approval",
@@ -31,6 +31,11 @@ const MEASURES: [Measure; 12] = [
         "synod_wallet_unexplained_spends",
         "Spends that no stored request explains, as after a restore of a wallet's files",
         |it| count(it.queue.unexplained_spends.len()).into(),
+    ),
+    (
+        "synod_wallet_restores_open",
+        "Wallets whose restore has not ended, and that hold back payouts and requests with a key",
+        |it| it.queue.restored.into(),
     ),
     (
         "synod_wallet_payouts_queued",

@@ -11,6 +11,7 @@ use prometheus_client::metrics::gauge::Gauge;
 use synod_api::wallet::{PayoutQueue, PayoutSettings};
 use synod_service::{ApiError, Metrics};
 use synod_wallet_core::bitcoin::{BlockHash, FeeRate, Txid};
+use synod_wallet_hot::decide::Intent;
 use synod_wallet_hot::{
     hot::{Amendment, RecentWallet, Remedy, Rescue},
     reads,
@@ -298,7 +299,7 @@ async fn apply(
                 .amendment(Some(explorer), &request)
                 .await
                 .map_err(of_hot)?;
-            order.is_automatic = true;
+            order.intent = Intent::Automatic;
             wallet
                 .pay(explorer, &order, broadcast_deadline(state))
                 .await?;

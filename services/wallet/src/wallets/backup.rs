@@ -87,11 +87,14 @@ impl Wallets {
         if !is_repeat {
             wallet
                 .hot()
-                .mark_restored()
+                .begin_restore()
                 .await
                 .map_err(WalletsError::from)?;
         }
         warnings.extend(self.catch_up(&wallet).await?);
+        warnings.push(format!(
+            "its restore is open; GET /v1/wallets/{name}/reconciliation lists what it waits for"
+        ));
         Ok((wallet, warnings))
     }
 

@@ -7,11 +7,12 @@ use synod_wallet_offline::home::{
 
 use super::{journal, summaries, test_wallets};
 
-const ENDINGS: [&str; 10] = [
+const ENDINGS: [&str; 11] = [
     KEYSTORE_ENDING,
     WATCH_ONLY_ENDING,
     DATABASE_ENDING,
     ".sqlite-mark",
+    ".sqlite-mark.synced",
     CONTRACTS_ENDING,
     UNPUBLISHED_ENDING,
     TOKENS_ENDING,

@@ -3,12 +3,12 @@
 use std::{sync::Arc, time::Duration};
 
 use axum::{extract::Request, middleware::Next, response::Response};
-use synod_wallet_hot::{hot::HotWallet, reads};
+use synod_wallet_hot::{hot::HotWallet, reads, store::Work};
 use tokio::time::timeout;
 
 use super::{OpenWallet, WalletAccess, Wallets, WalletsError, registry::RetainedKeys};
 
-/// How long a start waits for each wallet.
+/// How long work on all wallets, such as a start, waits for each.
 const START_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Lets a request that only reads go on while its wallet is held.
@@ -23,9 +23,22 @@ pub(crate) async fn scope_read(request: Request, next: Next) -> Response {
 impl Wallets {
     /// Returns whether another process holds a wallet that is not open, after a short wait.
     pub async fn is_held(&self, name: &str) -> bool {
-        if self.registry.lock().await.open.contains_key(name) {
-            return false;
+        let is_open = self.registry.lock().await.open.contains_key(name);
+        !is_open && self.is_locked(name).await
+    }
+
+    /// Has the supervisor report a closed wallet that is held, and try it again, even if it has no background work.
+    pub(super) async fn supervise(&self, name: &str) {
+        if let Some(closed) = self.registry.lock().await.closed.get_mut(name) {
+            closed.is_held = true;
+            if !closed.work.contains(&Work::Payouts) {
+                closed.work.push(Work::Payouts);
+            }
         }
+    }
+
+    /// Returns whether a wallet's state lock is still taken after a short wait.
+    pub(crate) async fn is_locked(&self, name: &str) -> bool {
         match timeout(
             START_TIMEOUT,
             HotWallet::wait_for_lock(self.home.dir(), name),

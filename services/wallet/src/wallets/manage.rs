@@ -14,7 +14,6 @@ use synod_wallet_core::{
     watch_only::WatchOnly,
 };
 use synod_wallet_hot::{
-    hot::HotWallet,
     manage::{data_lost_with, merge_wals},
     recovery::{FoundAccount, search},
 };
@@ -224,7 +223,7 @@ impl Wallets {
         {
             return Err(WalletsError::NameTaken(name.clone()));
         }
-        Ok(())
+        Ok(self.home.check_no_wal(name)?)
     }
 
     /// Gives a wallet another name; it stays unlocked.
@@ -295,10 +294,8 @@ impl Wallets {
     /// Refuses to move a wallet that another process holds. Once closed, it could not be opened again for reads.
     async fn check_unheld(&self, name: &str) -> Result<(), WalletsError> {
         let (known, _) = self.require_files(name).await?;
-        match HotWallet::wait_for_lock(self.home.dir(), name).await {
-            Err(error) if error.is_held() => Err(in_use(&known).into()),
-            _ => Ok(()),
-        }
+        let home = self.home.clone();
+        blocking(move || Ok(home.hold(&known).map(drop)?)).await
     }
 
     async fn move_files(&self, old: &WalletName, new: &WalletName) -> Result<(), WalletsError> {

@@ -7,7 +7,7 @@ use synod_wallet_core::{
     descriptors::SignerKey,
     keys::ScriptKind,
     keystore::{Keystore, KeystoreError, KeystoreKey},
-    psbt::{self, ChainState, Finding, PsbtError, Review, Signed},
+    psbt::{self, ChainState, Finding, Overrides, PsbtError, Review, Signed},
 };
 use synod_wallet_hot::inputs::lacks_proof;
 use synod_wallet_offline::{
@@ -42,6 +42,7 @@ impl Wallets {
         &self,
         name: &str,
         mut psbt: Psbt,
+        overrides: Overrides,
     ) -> Result<SigningOutcome, WalletsError> {
         let wallet = self.find(name).await?;
         wallet.keys()?;
@@ -71,7 +72,13 @@ impl Wallets {
         )
         .await?;
         let chain_state = owner.hot.chain_state(Some(&self.explorer), &psbt).await?;
-        blocking(move || sign(&session, &name, &key, psbt, chain_state)).await
+        let outcome =
+            blocking(move || sign(&session, &name, &key, psbt, (chain_state, overrides))).await?;
+        owner
+            .hot
+            .expect_signature(&outcome.signed.psbt.unsigned_tx)
+            .await?;
+        Ok(outcome)
     }
 
     /// Returns the public key that an unlocked wallet brings into a shared wallet of a kind, at an account number.
@@ -100,7 +107,7 @@ impl Wallets {
                 let name = wallet.hot.name();
                 tracing::debug!(wallet = name, %error, "signing a PSBT without a sync");
             }
-            wallet.hot.restore(psbt).await?;
+            wallet.hot.complete_psbt(psbt).await?;
         }
         Ok(())
     }
@@ -130,11 +137,11 @@ fn sign(
     name: &WalletName,
     key: &KeystoreKey,
     psbt: Psbt,
-    chain_state: ChainState,
+    (chain_state, overrides): (ChainState, Overrides),
 ) -> Result<SigningOutcome, WalletsError> {
     let approve = |mut review: Review| {
         review.set_chain_state(chain_state);
-        approve_unattended(review)
+        approve_unattended(review, overrides)
     };
     let mut keystore = reopen(&session.home, name, key)?;
     let Some(shared) = shared::find(session, &psbt)? else {

@@ -8,6 +8,7 @@ use std::{
 use futures_util::future::BoxFuture;
 use synod_wallet_core::wallet::{ChainChange, LOOKAHEAD, WalletError};
 use synod_wallet_hot::{
+    Restore,
     explorer::Explorer,
     finality::Finality,
     hot::{FeedStatus, HotError, ScanExtent, SyncScope},
@@ -145,12 +146,24 @@ impl OpenWallet {
         Ok(extent)
     }
 
-    /// Syncs a wallet that has no position in the feed yet, so that no payment to a new address is missed. Addresses are also
-    /// given out while the explorer is down.
-    pub(crate) async fn join_feed(&self, explorer: &Explorer) {
-        const TIMEOUT: Duration = Duration::from_secs(1);
-        if !explorer.is_plain() && self.feed.position(self.hot.name()).await.is_none() {
-            let _ = tokio::time::timeout(TIMEOUT, self.refresh(explorer)).await;
+    /// Syncs a wallet that has no position in the feed yet, so that no payment to a new address is missed, or whose keys may have
+    /// a history. The sync is given up unless the explorer responds, because addresses are also given out while it is down.
+    pub(crate) async fn join_feed(&self, explorer: &Explorer, restore: Restore) {
+        const QUICK: Duration = Duration::from_millis(500);
+        const TIMEOUT: Duration = Duration::from_millis(1500);
+        let is_down = async {
+            tokio::time::sleep(QUICK).await;
+            if let Ok(Ok(_)) = tokio::time::timeout(TIMEOUT, explorer.height()).await {
+                std::future::pending::<()>().await;
+            }
+        };
+        if restore == Restore::Watching
+            || (!explorer.is_plain() && self.feed.position(self.hot.name()).await.is_none())
+        {
+            tokio::select! {
+                _ = self.refresh(explorer) => {}
+                () = is_down => {}
+            }
         }
     }
 

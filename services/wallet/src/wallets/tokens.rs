@@ -1,7 +1,7 @@
 //! The tokens of a wallet, stored as hashes in `NAME.tokens.json`.
 //!
 //! The file is renamed and deleted with the wallet. It is separate from the database so that a wrong token opens no wallet,
-//! and so that restoring a backup revives no revoked token. Every access holds the registry's lock, which orders it with
+//! and so that a backup has no token. The database lists the valid ones, so that an older file revives none. Every access holds the registry's lock, which orders it with
 //! renames, deletions and revocations.
 
 pub(super) mod creation;
@@ -15,7 +15,12 @@ use synod_wallet_core::{
     bitcoin::hashes::{Hash as _, HashEngine as _, Hmac, HmacEngine, sha256},
     keystore::{PrivateFileError, read_private_file, replace_private_file},
 };
-use synod_wallet_hot::{hot::HotWallet, marker::Marker, request::Caller, store::Store};
+use synod_wallet_hot::{
+    hot::{HotError, HotWallet},
+    marker::Marker,
+    request::Caller,
+    store::Store,
+};
 use synod_wallet_offline::home::{TOKENS_ENDING, WalletName};
 
 use super::{Wallets, WalletsError, registry::Registry};
@@ -171,7 +176,7 @@ impl Wallets {
 
     /// Revokes a token, ends its running requests and, unless it `keeps_payouts`, holds its queued payouts.
     ///
-    /// Correctness: the hold comes first, so that a failed or interrupted revocation can be repeated.
+    /// Correctness: the database comes first, so that a failed or interrupted revocation can be repeated.
     pub(crate) async fn revoke_token(
         &self,
         name: &str,
@@ -183,12 +188,29 @@ impl Wallets {
             self.hold_earlier_revoked(&wallet.hot).await?;
         }
         let tokens = self.tokens(name).await?;
-        let may_pay = |it: &WalletToken| it.id == id && it.scope == TokenScope::Spend;
-        if !keeps_payouts && tokens.iter().any(may_pay) {
+        let scope = tokens.iter().find(|it| it.id == id).map(|it| it.scope);
+        if scope.is_some_and(|it| it != TokenScope::Read) {
             let wallet = self.find(name).await?;
-            wallet.hot.payouts().hold_token(id).await.map_err(of_hot)?;
+            if !keeps_payouts && scope == Some(TokenScope::Spend) {
+                wallet.hot.payouts().hold_token(id).await.map_err(of_hot)?;
+            }
+            wallet
+                .hot
+                .permits()
+                .revoke_token(id)
+                .await
+                .map_err(of_hot)?;
         }
         self.remove_token(name, id).await
+    }
+
+    /// Lets a wallet from before the list of valid tokens take over those of its file.
+    pub(super) async fn adopt_tokens(&self, hot: &HotWallet) -> Result<(), HotError> {
+        // A damaged file must not keep the wallet closed. Every request with a token reports it.
+        match token_names(self.home.dir(), hot.name(), &hot.descriptors().checksum()) {
+            Ok(tokens) => hot.permits().adopt_tokens(&tokens).await,
+            Err(_) => Ok(()),
+        }
     }
 
     /// Holds the payouts of the tokens that a release has revoked without holding them. It acts once for each token file.

@@ -126,12 +126,13 @@ async fn new(
     if let Err(error) = synced {
         tracing::debug!(%error, "the address is chosen from the stored data");
     }
+    // The index also answers a restore that this sync has begun.
+    if let Some(index) = min_index {
+        wallet.resume_addresses(index).await.map_err(failure)?;
+    }
     hot.show_notices(&wallet).await;
     wallet.skip_labelled_addresses().await.map_err(failure)?;
     let label = label.filter(|it| !it.is_empty());
-    if label.is_some() {
-        wallet.check_addresses_known().await.map_err(failure)?;
-    }
     let mut issued = wallet
         .issue_address(label, None, false)
         .await

@@ -25,9 +25,15 @@ pub(crate) async fn restore(hot: &HotSession, args: &RestoreArgs) -> Result<Outp
     let wallet = hot
         .open(&public.name, &public.descriptors, public.birthday)
         .await?;
-    wallet.mark_restored().await.map_err(failure)?;
+    wallet.begin_restore().await.map_err(failure)?;
     wallet.mark_used_elsewhere().await.map_err(failure)?;
     let unscanned = scan_restored(hot.network(), &wallet).await;
     hot.show_notices(&wallet).await;
-    Ok(offline::restored_output(&restored).warn_all(unscanned))
+    let next = format!(
+        "its restore is open; `synod-wallet reconcile -w {}` lists what it waits for",
+        public.name.as_str()
+    );
+    Ok(offline::restored_output(&restored)
+        .warn_all(unscanned)
+        .warn(next))
 }

@@ -263,11 +263,7 @@ async fn queue(hot: &HotSession, wallet: &HotWallet, args: &QueueArgs) -> Result
             .map_err(failure)?;
     }
     if args.restored {
-        wallet
-            .payouts()
-            .begin_reconciliation()
-            .await
-            .map_err(failure)?;
+        wallet.payouts().declare_restored().await.map_err(failure)?;
     }
     if let Some(explorer) = hot.network()
         && (args.restored || !dismissed.is_empty())

@@ -58,15 +58,25 @@ pub(crate) async fn run(hot: &HotSession, command: PsbtCommand) -> Result<Output
             let owner = owner(hot, &psbts[0]).await;
             let refusal = check_all_unpaid(hot, owner.as_ref(), &psbts).await.err();
             let refusal = refusal.map(|it| format!("`psbt sign` refuses this: {}", it.message()));
-            let chain_state = chain_state(hot, owner, &psbts[0]).await;
+            let chain_state = chain_state(hot, owner.as_ref(), &psbts[0]).await;
             return Ok(offline::inspect(&hot.session, &args, psbts, chain_state)?.warn_all(refusal));
         }
         PsbtCommand::Local(offline::PsbtCommand::Sign(args)) => {
             let psbts = read_whole(hot, &args.file).await?;
             let owner = owner(hot, &psbts[0]).await;
             check_all_unpaid(hot, owner.as_ref(), &psbts).await?;
-            let chain_state = chain_state(hot, owner, &psbts[0]).await;
-            return offline::run_sign(&hot.session, &args, psbts, chain_state);
+            let chain_state = chain_state(hot, owner.as_ref(), &psbts[0]).await;
+            let transactions = Vec::from_iter(psbts.iter().map(|it| it.unsigned_tx.clone()));
+            let output = offline::run_sign(&hot.session, &args, psbts, chain_state)?;
+            if let Some(wallet) = owner {
+                for transaction in &transactions {
+                    wallet
+                        .expect_signature(transaction)
+                        .await
+                        .map_err(failure)?;
+                }
+            }
+            return Ok(output);
         }
         PsbtCommand::Local(command) => return offline::run(&hot.session, &command),
     };
@@ -76,7 +86,6 @@ pub(crate) async fn run(hot: &HotSession, command: PsbtCommand) -> Result<Output
         .payment
         .order(hot, &wallet, args.request_id.clone(), payees)
         .await?;
-    args.payment.refuse_repeated_file(&wallet, &order).await?;
     let (preview, payment) = wallet.draft_order(&order).await.map_err(failure)?;
     wallet.label_recipients(payment.txid, &order.payees).await;
     let output = draft_output(hot, &preview.review, &payment, &args.output);
@@ -91,7 +100,7 @@ async fn read_whole(hot: &HotSession, file: &str) -> Result<Vec<Psbt>, Failure> 
         && let Ok(wallet) = hot.fresh_wallet().await
     {
         for psbt in &mut psbts {
-            wallet.restore(psbt).await.map_err(failure)?;
+            wallet.complete_psbt(psbt).await.map_err(failure)?;
         }
     }
     // The review names what is missing still.
@@ -122,7 +131,7 @@ pub(super) async fn complete(hot: &HotSession, psbts: &mut [Psbt]) -> Result<(),
     }
     for wallet in &wallets {
         for psbt in &mut short {
-            wallet.restore(psbt).await.map_err(failure)?;
+            wallet.complete_psbt(psbt).await.map_err(failure)?;
         }
     }
     Ok(())
@@ -159,10 +168,7 @@ pub(super) async fn check_sendable(
             .iter()
             .map(|it| Work::Psbt(unsigned_txid(it.clone()))),
     );
-    for (name, kind) in home.wallets().unwrap_or_default() {
-        if kind == WalletKind::WatchOnly {
-            continue;
-        }
+    for (name, _) in home.wallets().unwrap_or_default() {
         if has_work(hot, name.as_str(), &work).await
             && let Some(wallet) = open(hot, name.as_str()).await
         {
@@ -201,7 +207,7 @@ async fn check_unpaid(
 }
 
 /// Returns what the wallet that a PSBT spends from knows for its review; without such a wallet, what a cold one does.
-async fn chain_state(hot: &HotSession, owner: Option<HotWallet>, psbt: &Psbt) -> ChainState {
+async fn chain_state(hot: &HotSession, owner: Option<&HotWallet>, psbt: &Psbt) -> ChainState {
     let known = async { owner?.chain_state(hot.network(), psbt).await.ok() };
     known.await.unwrap_or_else(offline::offline_chain_state)
 }

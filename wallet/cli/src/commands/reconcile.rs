@@ -3,7 +3,7 @@
 use clap::Args;
 use synod_api::{
     HashHex,
-    wallet::{Reconcile, Reconciliation, TokenName},
+    wallet::{Reconcile, Reconciliation, RestoreCause, RestoreStepKind, StepRequest, TokenName},
 };
 use synod_wallet_hot::{
     explorer::Explorer,
@@ -18,6 +18,9 @@ use synod_wallet_offline::{
 
 use super::HotSession;
 use crate::{failure::failure, resolve::TxidPrefix};
+
+const OLD_SPENDS: &str = "No request has claimed the earlier spends of these keys. If applications have made them, have those repeat their \
+     requests first; --json lists each spend.";
 
 /// Options of `reconcile`.
 #[derive(Debug, Clone, Args)]
@@ -46,6 +49,9 @@ pub(crate) struct ReconcileArgs {
     /// End the restore at once, because the original was not used after the copy, as in a planned move to another disk
     #[arg(long)]
     nothing_newer: bool,
+    /// Declare that another program spends the coins too, so that its spends open no restore; =false takes that back
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true", hide_possible_values = true)]
+    keys_used_elsewhere: Option<bool>,
 }
 
 /// What the restore of a synced wallet depends on.
@@ -59,8 +65,9 @@ pub(crate) async fn run(hot: &HotSession, args: &ReconcileArgs) -> Result<Output
     let wallet = hot.wallet().await?;
     let mut answers = Reconcile::default();
     answers.nothing_newer = args.nothing_newer;
+    answers.keys_used_elsewhere = args.keys_used_elsewhere;
     // Seed words that are used nowhere else can be put into service before their network runs.
-    if hot.offline && args.nothing_newer && wallet.awaits_history().await.map_err(failure)? {
+    if hot.offline && args.nothing_newer && wallet.restore().await.map_err(failure)?.is_unsynced() {
         Box::pin(wallet.reconcile(&answers, &[]))
             .await
             .map_err(failure)?;
@@ -82,7 +89,7 @@ pub(crate) async fn run(hot: &HotSession, args: &ReconcileArgs) -> Result<Output
 
 /// Ends the restore of a wallet, if it has one.
 pub(super) async fn end(hot: &HotSession, wallet: &HotWallet) -> Result<(), Failure> {
-    if !wallet.needs_reconciliation().await.map_err(failure)? {
+    if !wallet.restore().await.map_err(failure)?.lacks_requests() {
         return Ok(());
     }
     let restoring = Box::pin(Restoring::load(hot, wallet)).await?;
@@ -139,16 +146,36 @@ async fn txids(prefixes: &[TxidPrefix], wallet: &HotWallet) -> Result<Vec<HashHe
 }
 
 fn output(hot: &HotSession, list: &Reconciliation) -> Output {
+    let describe = |request: &StepRequest, indent: &str| {
+        let command = hot
+            .invocation
+            .complete_text(&format!("`{}`", request.command));
+        let condition = request.when.iter().map(|it| format!("{indent}If {it}:"));
+        Vec::from_iter(condition.chain([format!("{indent}   {}", command.trim_matches('`'))]))
+    };
+    let dismisses = |it: &&StepRequest| it.body.iter().any(|it| it.get("dismiss_before").is_some());
     let mut lines = Vec::new();
-    for (number, step) in (1_u32..).zip(&list.steps) {
-        lines.push(format!("{number}. {}", step.detail));
-        for request in &step.requests {
-            let command = hot
-                .invocation
-                .complete_text(&format!("`{}`", request.command));
-            lines.extend(request.when.iter().map(|it| format!("   If {it}:")));
-            lines.push(format!("      {}", command.trim_matches('`')));
-        }
+    if list.cause == Some(RestoreCause::Spend) {
+        lines.push("The chain has a spend that this wallet has not made. If it is not yours, the keys are stolen: move the coins to a new wallet.".to_owned());
+    }
+    for shortcut in list.shortcuts.iter().filter(|it| !dismisses(it)) {
+        lines.extend(describe(shortcut, ""));
+        lines.push("Otherwise:".to_owned());
+    }
+    // The history of seed words is one step, however long it is.
+    let (dismissal, mut number) = (list.shortcuts.iter().find(dismisses), 0_u32);
+    let is_spend = |kind| kind == RestoreStepKind::Spend;
+    for steps in list
+        .steps
+        .chunk_by(|a, b| dismissal.is_some() && is_spend(a.kind) && is_spend(b.kind))
+    {
+        number += 1;
+        let (detail, requests) = match dismissal.filter(|_| is_spend(steps[0].kind)) {
+            Some(dismissal) => (OLD_SPENDS, std::slice::from_ref(dismissal)),
+            None => (steps[0].detail.as_str(), &steps[0].requests[..]),
+        };
+        lines.push(format!("{number}. {detail}"));
+        lines.extend(requests.iter().flat_map(|it| describe(it, "   ")));
     }
     if lines.is_empty() {
         lines.push("No restore is open.".to_owned());

@@ -302,7 +302,6 @@ impl Move<'_> {
         if !refusals.is_empty() {
             return Ok(Err(PsbtError::Refused(refusals).into()));
         }
-        self.new.check_addresses_known().await.map_err(failure)?;
         let issued = self
             .new
             .issue_address(label, None, false)

@@ -8,16 +8,15 @@ use synod_wallet_core::{
     bitcoin::OutPoint,
     labels::clean,
     payment_text::PaymentText,
-    psbt::Finding,
     references::Reference,
     text::counted,
     wallet::{BuildError, Funding, Recipient},
 };
 use synod_wallet_hot::{
+    decide::Intent,
     hot::{HotError, HotWallet, Order},
     inputs::outpoint,
     request::ParsedPayment,
-    store::{PaymentRow, PaymentState},
 };
 use synod_wallet_offline::{
     commands::psbt::AllowArgs,
@@ -26,13 +25,9 @@ use synod_wallet_offline::{
 };
 
 use super::{
-    HotSession, attempts, failure, label::parse_label, payees, recipients::RecipientArgs,
-    submit::Submission,
+    HotSession, failure, label::parse_label, payees, recipients::RecipientArgs, submit::Submission,
 };
 use crate::resolve::{TxidPrefix, is_name};
-
-/// The code of [`Finding::SamePaymentSigned`], for repeats of what is not signed yet.
-const REPEAT_CODE: &str = "same-payment-signed";
 
 /// Whom to pay, how much, at which fee.
 #[derive(Debug, Clone, Args)]
@@ -179,65 +174,27 @@ impl PaymentArgs {
             .await
             .map_err(failure)?;
         let mut order = Order::of_payment(payment, fee_rate, self.allow.overrides());
+        // A request id states by itself whether a payment is a repeat.
+        if self.payees.is_some() && order.request.key.is_none() && !self.allow.allow_repeat {
+            order.intent = Intent::PayeeFile;
+        }
         order.payees = payees;
         order.fetch_data_limit(hot.network()).await;
         Ok(order)
     }
-
-    /// Refuses a payee file that was paid or queued before. A request id states by itself whether a payment is a repeat.
-    pub(crate) async fn refuse_repeated_file(
-        &self,
-        wallet: &HotWallet,
-        order: &Order,
-    ) -> Result<(), Failure> {
-        if self.payees.is_none() || order.request.key.is_some() || self.allow.allow_repeat {
-            return Ok(());
-        }
-        let paid = attempts::same_payment(wallet, order).await;
-        if let Some(paid) = paid.map_err(failure)? {
-            return Err(repeated(&paid));
-        }
-        let queued = attempts::same_payouts(wallet, &order.request).await;
-        queued.map_err(failure)?.map_or(Ok(()), |id| {
-            let message = format!("each row of the file was already queued as a payout, the first as payout {id}");
-            Err(Failure::new(Exit::Refused, REPEAT_CODE, message).hint(
-                "`synod-wallet payout list` shows whether they are paid; to pay the file again, give a new --request-id",
-            ))
-        })
-    }
 }
 
-/// Refuses the repeat of a payment that is not known to have been sent, which is what a retry after an error looks like.
-///
-/// Correctness: this must precede the sync, which would send that payment and so let the next retry pass.
+/// Refuses the repeat of a payment that is not known to have been sent. Call it before the sync.
 pub(super) async fn refuse_unsent(
     wallet: &HotWallet,
     recipients: Vec<Recipient>,
 ) -> Result<(), Failure> {
     let request = ParsedPayment::new(None, recipients, Funding::default(), None).request;
-    let found = attempts::unsent_repeat(wallet, &request).await;
-    found.map_err(failure)?.map_or(Ok(()), |txid| {
-        let hint =
-            "`synod-wallet sync` sends that transaction; to pay a second time, add --allow-repeat";
-        Err(repeated(&Finding::SamePaymentSigned(txid)).hint(hint))
-    })
-}
-
-/// Returns the refusal of a payee file that another transaction pays.
-pub(super) fn repeated(paid: &Finding) -> Failure {
-    Failure::new(Exit::Refused, paid.code(), paid)
-        .hint("to pay the file again, give a new --request-id")
-}
-
-/// Refuses a payee file that is out to be signed. Its signer would not notice the repeat, since it records only PSBTs.
-async fn refuse_drafted(wallet: &HotWallet, order: &Order) -> Result<(), Failure> {
-    let is_draft = |row: &PaymentRow| row.state == PaymentState::Draft;
-    let found = attempts::recent_repeat(wallet, &order.request, is_draft).await;
-    found.map_err(failure)?.map_or(Ok(()), |txid| {
-        let message = format!("the PSBT of transaction {txid} makes the same payment from other coins: both may be mined");
-        Err(Failure::new(Exit::Refused, REPEAT_CODE, message)
-            .hint("sign and send that PSBT; to pay the file again, give a new --request-id"))
-    })
+    wallet
+        .permits()
+        .check_unsent(&request)
+        .await
+        .map_err(failure)
 }
 
 /// Gives each recipient of the command line its reference, if there are any.
@@ -295,8 +252,7 @@ fn label(payees: &[PaymentText]) -> Option<String> {
 pub(crate) async fn send(hot: &HotSession, args: &SendArgs) -> Result<Output, Failure> {
     let wallet = hot.wallet().await?;
     let payees = args.payment.read_payees(hot).await?;
-    let refuses_repeat = args.request_id.is_none() && !args.payment.allow.allow_repeat;
-    if refuses_repeat {
+    if args.request_id.is_none() && !args.payment.allow.allow_repeat {
         refuse_unsent(&wallet, args.payment.recipients_of(&payees)?).await?;
     }
     hot.refresh(&wallet).await?;
@@ -305,7 +261,9 @@ pub(crate) async fn send(hot: &HotSession, args: &SendArgs) -> Result<Output, Fa
         .order(hot, &wallet, args.request_id.clone(), payees)
         .await?;
     order.request.is_single = args.no_retry;
-    order.is_repetition = args.restored;
+    if args.restored {
+        order.intent = Intent::Repetition;
+    }
     let fee_from_amount = args.payment.funding.fee_from_amount;
     if let Some(prefix) = &args.paid_by {
         let txid = prefix.in_wallet(&wallet).await?;
@@ -320,13 +278,6 @@ pub(crate) async fn send(hot: &HotSession, args: &SendArgs) -> Result<Output, Fa
         let recovered = wallet.recover_payment(&order.request, fee_from_amount, args.dry_run);
         Box::pin(recovered).await.map_err(failure)?;
     }
-    let mut compared = None;
-    if refuses_repeat && args.payment.payees.is_some() {
-        let newest = wallet.payments(None, 1).await.map_err(failure)?;
-        compared = Some(newest.first().map_or(0, |row| row.id));
-        refuse_drafted(&wallet, &order).await?;
-    }
-    args.payment.refuse_repeated_file(&wallet, &order).await?;
     let submission = Submission {
         hot,
         wallet: &wallet,
@@ -337,7 +288,7 @@ pub(crate) async fn send(hot: &HotSession, args: &SendArgs) -> Result<Output, Fa
         return submission.preview().await;
     }
     hot.session.check_signers()?;
-    let output = submission.pay_payees(compared).await?;
+    let output = submission.pay_payees().await?;
     let what = match &order.payees[..] {
         [
             PaymentText {

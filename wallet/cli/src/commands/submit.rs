@@ -3,12 +3,11 @@
 use clap::Args;
 use serde_json::json;
 use synod_service::errln;
-use synod_wallet_core::psbt::{Finding, Overrides, PsbtError, Review};
+use synod_wallet_core::psbt::{Overrides, PsbtError, Review};
 use synod_wallet_hot::{
     hot::{HotWallet, Order, Paid, Prepared, Preview},
     request::{Amendment, Purpose},
     responses::{payment_body, with_fields},
-    store::PaymentRow,
 };
 use synod_wallet_offline::{
     commands::psbt::{AllowArgs, OutputArgs, ask, is_prompted, render},
@@ -17,9 +16,8 @@ use synod_wallet_offline::{
 };
 
 use super::{
-    HotSession, attempts, failure,
+    HotSession, failure,
     psbt::{device_warning, draft_output},
-    send::repeated,
 };
 use crate::interrupt;
 
@@ -74,7 +72,7 @@ impl Submission<'_> {
             return self.preview().await;
         }
         if !args.wants_psbt() {
-            let (paid, notes) = self.pay_after(None, prepare).await.map_err(suggest_psbt)?;
+            let (paid, notes) = self.pay_after(prepare).await.map_err(suggest_psbt)?;
             return Ok(payment_output(&paid)?.warn_all(notes));
         }
         let drafted = self.wallet.draft_order(self.order).await;
@@ -100,13 +98,12 @@ impl Submission<'_> {
     /// Builds the transaction, has it reviewed, and signs and sends exactly that one. If it has become invalid meanwhile, a new
     /// one is built and reviewed. Returns the notes of the review too.
     pub(crate) async fn pay(&self) -> Result<(Paid, Vec<String>), Failure> {
-        self.pay_after(None, |_| Ok(())).await
+        self.pay_after(|_| Ok(())).await
     }
 
-    /// As `pay`, and labels the outputs with their payees' names. With `compared`, the number of the last payment that the
-    /// order was compared with, it is refused if it repeats a later one.
-    pub(crate) async fn pay_payees(&self, compared: Option<i64>) -> Result<Output, Failure> {
-        let (paid, _) = self.pay_after(compared, |_| Ok(())).await?;
+    /// As `pay`, and labels the outputs with their payees' names.
+    pub(crate) async fn pay_payees(&self) -> Result<Output, Failure> {
+        let (paid, _) = self.pay_after(|_| Ok(())).await?;
         self.wallet
             .label_recipients(paid.payment_id, &self.order.payees)
             .await;
@@ -115,7 +112,6 @@ impl Submission<'_> {
 
     async fn pay_after(
         &self,
-        compared: Option<i64>,
         prepare: impl FnOnce(&Review) -> Result<(), Failure>,
     ) -> Result<(Paid, Vec<String>), Failure> {
         let (wallet, explorer) = (self.wallet, self.hot.network());
@@ -151,14 +147,6 @@ impl Submission<'_> {
                     &*unlocked.insert(keys),
                 )
             };
-            // Correctness: `ready` locks the wallet, so no other process pays between this check and the payment.
-            if let Some(compared) = compared {
-                let is_later = |row: &PaymentRow| row.id > compared;
-                let found = attempts::recent_repeat(wallet, &self.order.request, is_later).await;
-                if let Some(txid) = found.map_err(failure)? {
-                    return Err(repeated(&Finding::SamePaymentSigned(txid)));
-                }
-            }
             if let Some(ready) = ready {
                 let notes = ready.preview.review.notes.clone();
                 let signal = interrupt::defer();

@@ -4,7 +4,7 @@
 use std::{io, path::Path};
 
 pub use synod_wallet_hot::marker::accept_databases;
-use synod_wallet_hot::marker::{Evidence, Marker};
+use synod_wallet_hot::marker::{Marker, Marking};
 
 use super::{INSTANCE_FILE, SERVICE_WALLETS};
 
@@ -25,11 +25,11 @@ pub fn follow_chain(wallets: &Path) -> io::Result<()> {
     };
     let instance = files.join(INSTANCE_FILE);
     let chain = Marker::of(&instance);
-    if !instance.exists() || matches!(chain.read()?, Evidence::Original(_)) {
+    if !instance.exists() || matches!(chain.read()?, Marking::Original(_)) {
         return Ok(());
     }
     accept_databases(wallets)?;
-    chain.create(0)
+    chain.create()
 }
 
 /// Makes the earlier copies of a data directory recognizable, also if they are written over it in place.

@@ -22,6 +22,7 @@ use synod_wallet_core::{
 };
 use synod_wallet_hot::{
     contract::SpendError,
+    decide::{Hold, Refusal},
     explorer::{ExplorerError, ProblemKind, ReadError},
     hot::{HotError, PayoutError},
     records::RecordError,
@@ -55,6 +56,10 @@ fn check<E: IntoFailure>(respond: fn(E) -> ApiError, rows: impl Fn() -> Vec<Row<
     }
 }
 
+fn held(hold: Hold) -> HotError {
+    Refusal::Held(hold).into()
+}
+
 fn txid() -> Txid {
     Txid::all_zeros()
 }
@@ -77,7 +82,12 @@ fn wallet_errors_keep_their_codes() {
             (E::Lock(ErrorKind::Other.into()), "wallet-lock", 1, 500),
             (E::RequestMismatch, "request-id-taken", 5, 409),
             (E::RequestInUse(txid()), "request-id-taken", 5, 409),
-            (E::MaybePaid(txid()), "payment-restored", 5, 409),
+            (
+                Refusal::MaybePaid(txid()).into(),
+                "payment-restored",
+                5,
+                409,
+            ),
             (E::RequestFailed(text()), "payment-failed", 5, 409),
             (
                 E::MaybeStored(txid(), StoreError::Reserved),
@@ -185,8 +195,11 @@ fn payout_errors_keep_their_codes() {
             (E::NotHeld(1).into(), "payout-not-held", 5, 409),
             (E::OverLimit(1, text()).into(), "payout-over-limit", 5, 409),
             (E::Foreign(1).into(), "insufficient-scope", 5, 403),
-            (E::Restored.into(), "payouts-restored", 5, 409),
-            (E::RestoreOpen(text()).into(), "restore-open", 5, 409),
+            (held(Hold::Queue), "payouts-restored", 5, 409),
+            (held(Hold::End), "restore-open", 5, 409),
+            (held(Hold::Token), "token-restored", 5, 403),
+            (held(Hold::History), "addresses-restored", 5, 409),
+            (E::StepOpen(text()).into(), "restore-open", 5, 409),
             (E::NotNewest(text()).into(), "not-newest", 5, 409),
             (E::PaidPayout(txid(), 1).into(), "duplicate-spend", 5, 409),
             (E::Date.into(), "date-malformed", 2, 422),
@@ -197,7 +210,7 @@ fn payout_errors_keep_their_codes() {
                 5,
                 409,
             ),
-            (E::AddressesRestored.into(), "addresses-restored", 5, 409),
+            (held(Hold::Addresses), "addresses-restored", 5, 409),
             (E::AddressIndex(1).into(), "address-index", 2, 422),
             (E::BatchSize.into(), "batch-size", 2, 422),
             (E::FeeRate.into(), "fee-rate", 2, 422),

@@ -13,7 +13,11 @@ mod marks;
 
 use super::KeystoreError;
 use crate::{
-    descriptors::Descriptors, keys::ScriptKind, labels::MAX_LABEL_CHARS, mnemonic::SeedWords,
+    descriptors::Descriptors,
+    keys::ScriptKind,
+    labels::MAX_LABEL_CHARS,
+    likeness::{Likeness, compare},
+    mnemonic::SeedWords,
 };
 
 /// Most signed transactions that are remembered; the oldest is forgotten first.
@@ -112,7 +116,13 @@ impl SignedRecord {
 
     /// Returns whether it has the recipients and amounts of an earlier one, unless each has a reference in both that differs.
     pub(crate) fn repeats(&self, earlier: &Self) -> bool {
-        if self.payments.is_empty() || self.payments != earlier.payments {
+        let [own, other] =
+            [self, earlier].map(|it| it.payments.iter().map(|(to, sat)| (to, Some(*sat))));
+        // Speed: a keystore has up to 10,000 records, and most differ in their number of payments.
+        if self.payments.is_empty()
+            || own.len() != other.len()
+            || compare(own, other) != Likeness::Same
+        {
             return false;
         }
         let (own, other) = (&self.references, &earlier.references);

@@ -3,12 +3,15 @@
 use std::{collections::HashSet, sync::Arc};
 
 use bdk_wallet::{
-    bitcoin::{OutPoint, Transaction, TxOut, Txid},
+    bitcoin::{OutPoint, Transaction, Txid},
     chain::ConfirmationBlockTime,
 };
 
 use super::Wallet;
-use crate::references;
+use crate::{
+    likeness::{Likeness, compare},
+    references,
+};
 
 /// Why a transaction cannot confirm on the chain that the wallet knows.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -180,40 +183,28 @@ impl Wallet {
         let Some(other) = self.graph.graph().get_tx(other) else {
             return false;
         };
-        let paid = |outputs: &[TxOut]| {
-            let outputs = outputs
-                .iter()
-                .filter(|it| !self.is_change(&it.script_pubkey) && !references::is_data(it));
-            let mut paid: Vec<_> = outputs
-                .map(|output| (output.script_pubkey.clone(), output.value))
-                .collect();
-            paid.sort();
-            paid
-        };
-        let (first, second) = (paid(&transaction.output), paid(&other.output));
-        let has_change = other
-            .output
-            .iter()
-            .any(|it| self.is_change(&it.script_pubkey));
-        let scripts = first.iter().map(|(script, _)| script);
+        let [first, second] = [transaction, other.as_ref()].map(|it| {
+            let outputs = it.output.iter();
+            let paid =
+                outputs.filter(|it| !self.is_change(&it.script_pubkey) && !references::is_data(it));
+            paid.map(|it| (&it.script_pubkey, Some(it.value.to_sat())))
+        });
         let (own, given) = (
             references::by_script(transaction),
             references::by_script(&other),
         );
-        if scripts
-            .clone()
-            .any(|it| given.contains_key(it) && given.get(it) != own.get(it))
-        {
+        let mut scripts = first.clone().map(|(script, _)| script);
+        if scripts.any(|it| given.contains_key(it) && given.get(it) != own.get(it)) {
             return false;
         }
-        let mut remaining = second.iter();
-        let is_included = !first.is_empty()
-            && first
+        match compare(first, second) {
+            Likeness::Same | Likeness::Included => true,
+            Likeness::Less(_) | Likeness::OtherAmounts => !other
+                .output
                 .iter()
-                .all(|output| remaining.any(|paid| paid == output));
-        first == second
-            || is_included
-            || (!has_change && scripts.eq(second.iter().map(|(script, _)| script)))
+                .any(|it| self.is_change(&it.script_pubkey)),
+            Likeness::Different => false,
+        }
     }
 
     /// Returns whether a transaction is in a known block. This does not use the view, which depends on it.

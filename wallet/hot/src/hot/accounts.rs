@@ -158,7 +158,7 @@ impl<'a> Accounts<'a> {
         };
         // In a restored wallet, this may be the change of a lost spend. The entry stays open, so that a real deposit is reported
         // after the reconciliation.
-        if is_change && !is_reported && self.hot.needs_reconciliation().await? {
+        if is_change && !is_reported && self.hot.restore().await?.lacks_requests() {
             return Ok(None);
         }
         let seen_at = self.hot.network_time(outpoint.txid).await?;

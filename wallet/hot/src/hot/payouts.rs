@@ -20,6 +20,7 @@ use synod_wallet_core::{
     bitcoin::{FeeRate, Txid},
     wallet::MAX_RECIPIENTS,
 };
+use synod_wallet_rules::decide::Hold;
 use tokio::sync::Mutex;
 
 pub use self::{
@@ -104,18 +105,12 @@ pub enum PayoutError {
     /// A limited token was to cancel the payout of another caller.
     #[error("payout {0} was not requested by this token; a limited token cancels only its own")]
     Foreign(i64),
-    /// The queue of a copy was to pay before the end of its restore.
+    /// A restore was to end while this step is open.
     #[error(
-        "the wallet is a copy, and pays no payout until its restore has ended; `synod-wallet reconcile` or GET \
-         /v1/wallets/{{name}}/reconciliation lists the open steps"
-    )]
-    Restored,
-    /// A request has to wait for a step of the restore, for this reason.
-    #[error(
-        "the wallet is a copy, and its restore has not ended: {0}; `synod-wallet reconcile` or GET /v1/wallets/{{name}}/reconciliation \
+        "the restore cannot end, because this step is open: {0}; `synod-wallet reconcile` or GET /v1/wallets/{{name}}/reconciliation \
          lists the open steps"
     )]
-    RestoreOpen(String),
+    StepOpen(String),
     /// A copy was declared to be the newest state of its wallet, which is false for this reason.
     #[error(
         "the wallet cannot be taken for the newest copy, because {0}; follow the steps of its restore"
@@ -140,12 +135,6 @@ pub enum PayoutError {
          in docs/wallet-restore.md, or abandon the stored transaction if its request cannot be matched"
     )]
     DuplicateSpend(Txid, Txid),
-    /// A restored wallet does not know which addresses it has issued since its backup.
-    #[error(
-        "the wallet was restored, and could issue an address again; give an index above all that were issued, as \
-         `min_index` of POST /v1/wallets/{{name}}/addresses or with `synod-wallet address new --min-index`"
-    )]
-    AddressesRestored,
     /// The requested address index exceeds this maximum.
     #[error("the address index is too far ahead; request {0} first, and continue in steps")]
     AddressIndex(u32),
@@ -176,13 +165,11 @@ impl PayoutError {
             Self::NotHeld(_) => "payout-not-held",
             Self::OverLimit(..) => "payout-over-limit",
             Self::Foreign(_) => "insufficient-scope",
-            Self::Restored => "payouts-restored",
             Self::NotRestored => "not-restored",
-            Self::RestoreOpen(_) => "restore-open",
+            Self::StepOpen(_) => "restore-open",
             Self::NotNewest(_) => "not-newest",
             Self::Date => "date-malformed",
             Self::DuplicateSpend(..) | Self::PaidPayout(..) => "duplicate-spend",
-            Self::AddressesRestored => "addresses-restored",
             Self::AddressIndex(_) => "address-index",
             Self::BatchSize => "batch-size",
             Self::FeeRate => "fee-rate",
@@ -203,8 +190,7 @@ impl PayoutError {
             | Self::NotHeld(_)
             | Self::OverLimit(..)
             | Self::PartlyPaid(_)
-            | Self::Restored
-            | Self::RestoreOpen(_)
+            | Self::StepOpen(_)
             | Self::NotNewest(_)
             | Self::NotRestored => ErrorKind::Conflict,
             Self::QueueFull
@@ -213,8 +199,7 @@ impl PayoutError {
             | Self::Reference(_)
             | Self::Foreign(_)
             | Self::DuplicateSpend(..)
-            | Self::PaidPayout(..)
-            | Self::AddressesRestored => ErrorKind::Refused,
+            | Self::PaidPayout(..) => ErrorKind::Refused,
         }
     }
 }
@@ -252,7 +237,7 @@ impl Payouts<'_> {
     pub async fn queue(self) -> Result<PayoutQueue, HotError> {
         let mut queue = self.hot.store.payout_queue().await?;
         if queue.restored {
-            (queue.due_at, queue.error) = (None, Some(PayoutError::Restored.to_string()));
+            (queue.due_at, queue.error) = (None, Some(Hold::Queue.to_string()));
         }
         Ok(queue)
     }
@@ -329,7 +314,7 @@ impl Payouts<'_> {
 
     /// Returns whether a payout is in a batch or in a restored queue. It may then have been paid, so cancelling it needs a sync.
     pub async fn may_be_paid(self, id: i64) -> Result<bool, HotError> {
-        Ok(self.row(id).await?.attempt.is_some() || self.hot.store.restore().await?.is_reconciling)
+        Ok(self.row(id).await?.attempt.is_some() || self.hot.store.restore().await?.is_open())
     }
 
     /// Cancels a payout that is queued, or whose batch can no longer confirm. For any other payout this prevents further
@@ -341,24 +326,19 @@ impl Payouts<'_> {
         explorer: Option<&Explorer>,
     ) -> Result<Payout, HotError> {
         let _batching = self.shared.batching.lock().await;
-        if explorer.is_none() && self.hot.store.restore().await?.is_reconciling {
+        if explorer.is_none() && self.hot.store.restore().await?.is_open() {
             return Err(ExplorerError::Offline.into());
         }
         let row = self.recovered_row(id).await?;
         if caller.limits().is_some() && row.request.token != caller.token() {
             return Err(PayoutError::Foreign(id).into());
         }
-        if !row.is_cancelled && !Box::pin(self.hot.is_moved(explorer)).await? {
-            let reason = "the old machine may have signed a batch with this payout, so it is cancelled only after the move of all coins";
-            return Err(PayoutError::RestoreOpen(reason.to_owned()).into());
-        }
-        self.hot
-            .store
-            .cancel_request(&row.request, i64::MAX)
+        let permit = self
+            .hot
+            .permits()
+            .cancel(row.is_cancelled, explorer)
             .await?;
-        let mut locked = self.hot.lock_recent().await?;
-        locked.committed(Some(self.hot.store.outdate_copies().await?));
-        drop(locked);
+        self.hot.store.cancel(permit, &row.request).await?;
         let payout = self.find(id, explorer).await?;
         if payout.state != PayoutState::Cancelled {
             let mut attempts = Vec::new();

@@ -5,20 +5,19 @@
 //!
 //! Until its restore has ended, the copy holds back what may have changed since (`holds`), and lists what is open (`steps`).
 //!
-//! `matching` and `rules` are pure functions. The other modules load their inputs and store their results, with the SQL of
-//! `store::restore`.
+//! The rules are in `synod-wallet-rules`. These modules load their facts (`permits`) and store their results.
 
 mod answers;
-pub(super) mod batch_mark;
 pub(super) mod claims;
 pub(super) mod holds;
-pub(super) mod matching;
 mod named;
 mod old_coins;
 pub(super) mod payouts;
-pub(super) mod rules;
+pub(super) mod permits;
+mod repeats;
 pub(super) mod standby;
 pub(super) mod steps;
 pub(super) mod unexplained;
 pub(super) mod upgrade;
+mod witness;
 mod wording;

@@ -1,12 +1,17 @@
 use super::*;
 
+const VERSION: Version = Version {
+    database: -3,
+    generation: 7,
+};
+
 fn marked() -> (tempfile::TempDir, Marker) {
     let directory = tempfile::tempdir().expect("a directory");
     let subject = directory.path().join("a.sqlite");
     fs::write(&subject, "").expect("written");
     let marker = Marker::of(&subject);
-    assert_eq!(marker.read().expect("read"), Evidence::Missing);
-    marker.create(7).expect("created");
+    assert_eq!(marker.read().expect("read"), Marking::Missing);
+    marker.replace(VERSION);
     (directory, marker)
 }
 
@@ -64,7 +69,7 @@ fn no_part_of_a_marker_that_a_power_cut_leaves_shows_a_copy() {
         zeroed[length..].fill(0);
         for torn in [&whole[..length], &zeroed[..]] {
             fs::write(marker.path(), torn).expect("written");
-            assert_eq!(marker.read().expect("read"), Evidence::Torn, "{length}");
+            assert_eq!(marker.read().expect("read"), Marking::Torn, "{length}");
         }
     }
 }
@@ -74,7 +79,7 @@ fn a_crash_before_the_rename_leaves_the_earlier_marker() {
     let (directory, marker) = marked();
     for leftover in ["", "12 3"] {
         fs::write(with_suffix(&marker.path(), ".new"), leftover).expect("written");
-        assert_eq!(marker.read().expect("read"), Evidence::Original(7));
+        assert_eq!(marker.read().expect("read"), Marking::Original(VERSION));
         marker.renew();
         assert_eq!(fs::read_dir(directory.path()).expect("listed").count(), 2);
     }
@@ -87,14 +92,14 @@ fn concurrent_writers_never_show_a_copy() {
         for _ in 0..3 {
             scope.spawn(|| {
                 for _ in 0..300 {
-                    marker.replace(7);
+                    marker.replace(VERSION);
                     let evidence = marker.read().expect("read");
-                    assert!([Evidence::Original(7), Evidence::Torn].contains(&evidence));
+                    assert!([Marking::Original(VERSION), Marking::Torn].contains(&evidence));
                 }
             });
         }
     });
-    assert_eq!(marker.read().expect("read"), Evidence::Original(7));
+    assert_eq!(marker.read().expect("read"), Marking::Original(VERSION));
 }
 
 #[test]
@@ -105,9 +110,15 @@ fn a_copy_stays_one_until_it_is_accepted() {
         born: 2,
         directory_born: 3,
     };
-    fs::write(marker.path(), encode(elsewhere, 7)).expect("written");
+    for path in [marker.path(), marker.spare().path()] {
+        fs::write(path, encode(elsewhere, VERSION)).expect("written");
+    }
     marker.renew();
-    assert_eq!(marker.read().expect("read"), Evidence::Copied);
+    assert_eq!(marker.read().expect("read"), Marking::Copied);
     accept_databases(directory.path()).expect("accepted");
-    assert_eq!(marker.read().expect("read"), Evidence::Original(0));
+    assert_eq!(
+        marker.read().expect("read"),
+        Marking::Original(Version::default())
+    );
+    assert_eq!(marker.spare().read().expect("read"), Marking::Missing);
 }

@@ -2,7 +2,7 @@
 
 use std::{
     sync::atomic::{AtomicBool, AtomicU8, Ordering::Relaxed},
-    time::Duration,
+    time::{Duration, Instant},
 };
 
 use sqlx::{AssertSqlSafe, Connection as _, SqliteConnection};
@@ -20,13 +20,17 @@ const SQLITE_READONLY: u32 = 8;
 /// The settings of a connection that change with its use.
 #[derive(Debug, Default)]
 pub(super) struct Access {
-    /// Whether the last [`Store::check_free`] has timed out.
+    /// Whether the last wait for the write lock has timed out.
     is_held: AtomicBool,
     /// The present settings, one bit for each.
     applied: AtomicU8,
 }
 
 impl Access {
+    pub(super) fn set_held(&self, is_held: bool) {
+        self.is_held.store(is_held, Relaxed);
+    }
+
     /// Call it before each use of the connection.
     pub(super) async fn apply(&self, connection: &mut SqliteConnection) -> Result<(), sqlx::Error> {
         let (is_held, is_read_only) = (self.is_held.load(Relaxed), reads::is_unlocked());
@@ -49,15 +53,28 @@ impl Access {
 impl Store {
     /// Fails if another process stays in the middle of a write.
     pub(crate) async fn check_free(&self) -> Result<(), StoreError> {
+        let began = Instant::now();
+        loop {
+            let result = self.try_write().await;
+            let is_held = result.as_ref().is_err_and(StoreError::is_held);
+            if !is_held || self.access.is_held.load(Relaxed) || began.elapsed() >= lock::TIMEOUT {
+                self.access.set_held(is_held);
+                return result;
+            }
+            tokio::time::sleep(HELD_TIMEOUT).await;
+        }
+    }
+
+    /// It waits only briefly, because reads need the connection.
+    async fn try_write(&self) -> Result<(), StoreError> {
         let mut connection = self.connection().await?;
-        let result = match connection.begin_with("BEGIN IMMEDIATE").await {
-            Ok(transaction) => transaction.rollback().await,
-            Err(error) => Err(error),
-        };
-        let result = result.map_err(StoreError::from);
-        let is_held = result.as_ref().is_err_and(StoreError::is_held);
-        self.access.is_held.store(is_held, Relaxed);
-        result
+        self.access.applied.store(u8::MAX, Relaxed);
+        let set = format!("PRAGMA busy_timeout = {}", HELD_TIMEOUT.as_millis());
+        sqlx::raw_sql(AssertSqlSafe(set))
+            .execute(&mut *connection)
+            .await?;
+        let transaction = connection.begin_with("BEGIN IMMEDIATE").await?;
+        Ok(transaction.rollback().await?)
     }
 }
 

@@ -48,23 +48,32 @@ impl AccountStore<'_> {
 
     /// Returns the position of the backlog, the last one of the list, and that of the newest entry; `None` without a backlog.
     async fn find_backlog(self, limit: u32) -> Result<Option<(i64, i64, i64)>, StoreError> {
-        let statements = "REPLACE INTO account_backlog SELECT 1, settled + 1, last, (SELECT coalesce(max(id), 0) FROM payments), \
-             (SELECT coalesce(min(position), 1) - 1 FROM checkpoint_transactions CROSS JOIN payment_list USING (txid) WHERE sequence > settled) \
-             FROM account_progress, (SELECT max(sequence) AS last FROM checkpoint_transactions) \
-             WHERE last - settled > ? AND NOT EXISTS (SELECT 1 FROM account_backlog WHERE last_sequence > settled); \
-             SELECT position, (SELECT coalesce(max(position), 0) FROM payment_list), (SELECT coalesce(max(position), 0) FROM account_entries) \
+        macro_rules! new_backlog {
+            () => {
+                "SELECT 1, settled + 1, last, (SELECT coalesce(max(id), 0) FROM payments), \
+                 (SELECT coalesce(min(position), 1) - 1 FROM checkpoint_transactions CROSS JOIN payment_list USING (txid) WHERE sequence > settled) \
+                 FROM account_progress, (SELECT max(sequence) AS last FROM checkpoint_transactions) \
+                 WHERE last - settled > ? AND NOT EXISTS (SELECT 1 FROM account_backlog WHERE last_sequence > settled)"
+            };
+        }
+        // Speed: there is rarely one, and a write would take the database's lock.
+        let new = sqlx::query(new_backlog!()).bind(limit);
+        let new = new.fetch_optional(&mut *self.0.connection().await?).await?;
+        if new.is_some() {
+            let replace = sqlx::query(concat!("REPLACE INTO account_backlog ", new_backlog!()));
+            self.0.run(replace.bind(limit)).await?;
+        }
+        let query = "SELECT position, (SELECT coalesce(max(position), 0) FROM payment_list), (SELECT coalesce(max(position), 0) FROM account_entries) \
              FROM account_backlog WHERE last_sequence > (SELECT settled FROM account_progress)";
-        let query = sqlx::query_as(statements).bind(limit);
-        Ok(query
-            .fetch_all(&mut *self.0.connection().await?)
-            .await?
-            .pop())
+        Ok(sqlx::query_as(query)
+            .fetch_optional(&mut *self.0.connection().await?)
+            .await?)
     }
 
     /// Records that the transactions of a step are indexed.
     pub(crate) async fn advance_backlog(self, step: &BacklogStep) -> Result<(), StoreError> {
         let query = sqlx::query("UPDATE account_backlog SET position = ?").bind(step.positions.end);
-        query.execute(&mut *self.0.connection().await?).await?;
+        self.0.run(query).await?;
         Ok(())
     }
 

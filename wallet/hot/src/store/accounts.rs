@@ -128,9 +128,11 @@ impl AccountStore<'_> {
 
     /// Records that the settled transactions up to a cursor are indexed.
     pub(crate) async fn set_settled(self, cursor: i64) -> Result<(), StoreError> {
-        sqlx::query("UPDATE account_progress SET settled = ?1 WHERE settled < ?1")
-            .bind(cursor)
-            .execute(&mut *self.0.connection().await?)
+        self.0
+            .run(
+                sqlx::query("UPDATE account_progress SET settled = ?1 WHERE settled < ?1")
+                    .bind(cursor),
+            )
             .await?;
         Ok(())
     }
@@ -189,9 +191,8 @@ impl AccountStore<'_> {
         let update = "UPDATE account_entries INDEXED BY account_entries_by_txid SET is_open = 1 \
              WHERE txid IN (SELECT value FROM json_each(?)) AND kind = 'withdrawal' AND NOT is_open";
         let shown = Vec::from_iter(txids.iter().map(Txid::to_string));
-        sqlx::query(update)
-            .bind(json!(shown).to_string())
-            .execute(&mut *self.0.connection().await?)
+        self.0
+            .run(sqlx::query(update).bind(json!(shown).to_string()))
             .await?;
         Ok(())
     }

@@ -20,10 +20,11 @@ impl Store {
     }
 
     pub(crate) async fn set_allocation(&self, allocation: Allocation) -> Result<(), StoreError> {
-        sqlx::query("UPDATE wallet SET allocation = ?")
-            .bind(serde_json::json!(allocation).to_string())
-            .execute(&mut *self.connection().await?)
-            .await?;
+        self.run(
+            sqlx::query("UPDATE wallet SET allocation = ?")
+                .bind(serde_json::json!(allocation).to_string()),
+        )
+        .await?;
         Ok(())
     }
 }

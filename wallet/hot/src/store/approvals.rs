@@ -130,10 +130,7 @@ impl Store {
     /// Clears the refusals of a payout's batch.
     pub(crate) async fn clear_refusals(&self, id: i64) -> Result<(), StoreError> {
         let update = "UPDATE payouts SET refusal = NULL WHERE batch = (SELECT batch FROM payouts WHERE id = ?)";
-        sqlx::query(update)
-            .bind(id)
-            .execute(&mut *self.connection().await?)
-            .await?;
+        self.run(sqlx::query(update).bind(id)).await?;
         Ok(())
     }
 
@@ -171,21 +168,19 @@ impl Store {
         let update = "UPDATE payouts SET limits = '{}', limited_by = (SELECT token FROM requests WHERE request = payouts.request) \
             WHERE batch = (SELECT batch FROM payouts WHERE id = ?) AND limited_by IS NULL \
             AND (SELECT token FROM requests WHERE request = payouts.request) IN revoked_tokens";
-        sqlx::query(update)
-            .bind(payout)
-            .execute(&mut *self.connection().await?)
-            .await?;
+        self.run(sqlx::query(update).bind(payout)).await?;
         Ok(())
     }
 
     /// Takes back the approvals of some payouts that precede the revocation of their tokens.
     pub(crate) async fn withdraw_approvals(&self, ids: &[i64]) -> Result<(), StoreError> {
         let update = "UPDATE payouts SET decision = NULL, refusal = NULL WHERE id IN (SELECT value FROM json_each(?)) AND refusal = ?";
-        sqlx::query(update)
-            .bind(json!(ids).to_string())
-            .bind(OUTDATED)
-            .execute(&mut *self.connection().await?)
-            .await?;
+        self.run(
+            sqlx::query(update)
+                .bind(json!(ids).to_string())
+                .bind(OUTDATED),
+        )
+        .await?;
         Ok(())
     }
 
@@ -208,13 +203,14 @@ impl Store {
             WHERE id = ?1 AND limited_by IS NOT NULL AND decision IS NULL \
             AND iif(hold IS NULL OR stage = 'batched', ?3, coalesce(hold ->> 'ends_at', hold ->> 'expires_at') > ?4) \
             AND (SELECT instruction FROM requests WHERE request = payouts.request) != 'cancel'";
-        sqlx::query(update)
-            .bind(id)
-            .bind(json!(decision).to_string())
-            .bind(decision.approved)
-            .bind(self.now(|it| it.business))
-            .execute(&mut *self.connection().await?)
-            .await?;
+        self.run(
+            sqlx::query(update)
+                .bind(id)
+                .bind(json!(decision).to_string())
+                .bind(decision.approved)
+                .bind(self.now(|it| it.business)),
+        )
+        .await?;
         Ok(())
     }
 
@@ -235,12 +231,13 @@ impl Store {
         shares: &[(Txid, u64)],
     ) -> Result<(), StoreError> {
         for (parent, fee_sat) in shares {
-            sqlx::query("REPLACE INTO fee_children (parent, child, fee_sat) VALUES (?, ?, ?)")
-                .bind(&parent[..])
-                .bind(&child[..])
-                .bind(fee_sat.cast_signed())
-                .execute(&mut *self.connection().await?)
-                .await?;
+            self.run(
+                sqlx::query("REPLACE INTO fee_children (parent, child, fee_sat) VALUES (?, ?, ?)")
+                    .bind(&parent[..])
+                    .bind(&child[..])
+                    .bind(fee_sat.cast_signed()),
+            )
+            .await?;
         }
         Ok(())
     }

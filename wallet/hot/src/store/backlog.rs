@@ -40,11 +40,12 @@ impl Store {
 
     /// Records that the requests of some ended attempts are cancelled, or paid in a final or deep block.
     pub(crate) async fn close_attempts(&self, numbers: &[i64]) -> Result<(), StoreError> {
-        sqlx::query(
-            "UPDATE payments SET is_closed = 1 WHERE id IN (SELECT value FROM json_each(?))",
+        self.run(
+            sqlx::query(
+                "UPDATE payments SET is_closed = 1 WHERE id IN (SELECT value FROM json_each(?))",
+            )
+            .bind(serde_json::json!(numbers).to_string()),
         )
-        .bind(serde_json::json!(numbers).to_string())
-        .execute(&mut *self.connection().await?)
         .await?;
         Ok(())
     }

@@ -76,9 +76,7 @@ impl Store {
     }
 
     pub(crate) async fn discard_checkpoint(&self) -> Result<(), StoreError> {
-        sqlx::query("DELETE FROM checkpoint")
-            .execute(&mut *self.connection().await?)
-            .await?;
+        self.run(sqlx::query("DELETE FROM checkpoint")).await?;
         Ok(())
     }
 }

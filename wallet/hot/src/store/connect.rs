@@ -38,6 +38,7 @@ pub(super) async fn connect(path: &Path) -> Result<SqliteConnection, StoreError>
         std::fs::remove_file(leftover).map_err(sqlx::Error::Io)?;
     }
     if !path.exists() {
+        wal::check(path).await?;
         create(path).await?;
     }
     private::restrict_database(path);
@@ -68,6 +69,7 @@ fn options(path: &Path) -> SqliteConnectOptions {
         .journal_mode(SqliteJournalMode::Wal)
         .auto_vacuum(SqliteAutoVacuum::None)
         .foreign_keys(true)
+        .pragma("wal_autocheckpoint", "0")
         // A container may have no writable temporary directory.
         .pragma("temp_store", "MEMORY")
         .row_buffer_size(CHANNEL_CAPACITY)
@@ -106,7 +108,9 @@ async fn empty_database(temporary: &Path) -> Result<Vec<u8>, StoreError> {
 
 /// Gives the file itself the current schema and a stamp, which tells it from all files without one.
 async fn migrate(connection: &mut SqliteConnection) -> Result<(), StoreError> {
-    wal::stamp(connection).await?;
+    if let Some(stamped) = wal::stamp(connection).await? {
+        stamped.commit().await?;
+    }
     SCHEMA.update(connection).await?;
     // Closing would do the same, but ignore a full disk.
     sqlx::query("PRAGMA wal_checkpoint")

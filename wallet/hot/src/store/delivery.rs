@@ -95,11 +95,9 @@ impl Store {
 
     /// Records why a payment is still unsent.
     pub(crate) async fn explain_unsent(&self, txid: Txid, reason: &str) -> Result<(), StoreError> {
-        sqlx::query("UPDATE payments SET error = ?1 WHERE txid = ?2 AND state = 'signed' AND error IS NOT ?1")
+        self.run(sqlx::query("UPDATE payments SET error = ?1 WHERE txid = ?2 AND state = 'signed' AND error IS NOT ?1")
             .bind(reason)
-            .bind(txid.to_byte_array().to_vec())
-            .execute(&mut *self.connection().await?)
-            .await?;
+            .bind(txid.to_byte_array().to_vec())).await?;
         Ok(())
     }
 
@@ -120,10 +118,7 @@ impl Store {
         let query = sqlx::query(
             "UPDATE payments SET state = 'broadcast', end_reason = NULL, error = NULL WHERE id = ?",
         );
-        query
-            .bind(payment)
-            .execute(&mut *self.connection().await?)
-            .await?;
+        self.run(query.bind(payment)).await?;
         Ok(())
     }
 
@@ -132,17 +127,12 @@ impl Store {
         let query = sqlx::query(
             "UPDATE payments SET end_reason = 'lost' WHERE txid = ? AND end_reason = 'conflicted'",
         );
-        let done = query
-            .bind(&txid[..])
-            .execute(&mut *self.connection().await?)
-            .await?;
+        let done = self.run(query.bind(&txid[..])).await?;
         Ok(done.rows_affected() > 0)
     }
 
     pub(crate) async fn stop_tracking(&self, payment: i64) -> Result<(), StoreError> {
-        sqlx::query("UPDATE payments SET is_tracked = 0 WHERE id = ?")
-            .bind(payment)
-            .execute(&mut *self.connection().await?)
+        self.run(sqlx::query("UPDATE payments SET is_tracked = 0 WHERE id = ?").bind(payment))
             .await?;
         Ok(())
     }

@@ -5,20 +5,16 @@ use super::{Store, StoreError};
 impl Store {
     /// Settles an unknown case: no payer has the address.
     pub(crate) async fn mark_first_address_reserved(&self) -> Result<(), StoreError> {
-        sqlx::query(
+        self.main().run(sqlx::query(
             "UPDATE wallet SET is_first_address_issued = 0 WHERE is_first_address_issued IS NULL",
-        )
-        .execute(&mut *self.main().connection().await?)
-        .await?;
+        )).await?;
         Ok(())
     }
 
     pub(crate) async fn mark_first_address_unknown(&self) -> Result<(), StoreError> {
-        sqlx::query(
+        self.main().run(sqlx::query(
             "UPDATE wallet SET is_first_address_issued = NULL WHERE is_first_address_issued = 0",
-        )
-        .execute(&mut *self.main().connection().await?)
-        .await?;
+        )).await?;
         Ok(())
     }
 

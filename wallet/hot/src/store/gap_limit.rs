@@ -15,9 +15,8 @@ impl Store {
     }
 
     pub(crate) async fn set_gap_limit(&self, gap: u32) -> Result<(), StoreError> {
-        sqlx::query("INSERT OR REPLACE INTO gap_limit VALUES (1, ?1)")
-            .bind(gap)
-            .execute(&mut *self.main().connection().await?)
+        self.main()
+            .run(sqlx::query("INSERT OR REPLACE INTO gap_limit VALUES (1, ?1)").bind(gap))
             .await?;
         Ok(())
     }

@@ -1,6 +1,5 @@
 //! Fees and finality as the explorer reported them.
 
-use sqlx::Connection;
 use synod_wallet_core::{
     bdk_wallet::chain::BlockId,
     bitcoin::{Txid, hashes::Hash},
@@ -32,16 +31,17 @@ impl Store {
         if fees.is_empty() {
             return Ok(());
         }
-        let mut connection = self.connection().await?;
-        let mut transaction = connection.begin_with("BEGIN IMMEDIATE").await?;
-        for (txid, fee_sat) in fees {
-            sqlx::query("INSERT OR REPLACE INTO reported_fees (txid, fee_sat) VALUES (?, ?)")
-                .bind(txid.to_byte_array().to_vec())
-                .bind(signed("reported_fees", "fee_sat", *fee_sat)?)
-                .execute(&mut *transaction)
-                .await?;
-        }
-        Ok(transaction.commit().await?)
+        self.write_unversioned(async |connection| {
+            for (txid, fee_sat) in fees {
+                sqlx::query("INSERT OR REPLACE INTO reported_fees (txid, fee_sat) VALUES (?, ?)")
+                    .bind(txid.to_byte_array().to_vec())
+                    .bind(signed("reported_fees", "fee_sat", *fee_sat)?)
+                    .execute(&mut *connection)
+                    .await?;
+            }
+            Ok(())
+        })
+        .await
     }
 
     /// Returns the block of the newest transaction that was seen in a final block, while that is confirmed at the same height.
@@ -66,9 +66,7 @@ impl Store {
     }
 
     pub(crate) async fn set_has_finality(&self, has_finality: bool) -> Result<(), StoreError> {
-        sqlx::query("REPLACE INTO engine VALUES (1, ?)")
-            .bind(has_finality)
-            .execute(&mut *self.connection().await?)
+        self.run(sqlx::query("REPLACE INTO engine VALUES (1, ?)").bind(has_finality))
             .await?;
         Ok(())
     }
@@ -99,11 +97,12 @@ impl Store {
     }
 
     pub(crate) async fn set_last_final(&self, height: u32, txid: Txid) -> Result<(), StoreError> {
-        sqlx::query("INSERT OR REPLACE INTO last_final (id, txid, height) VALUES (1, ?, ?)")
-            .bind(txid.to_byte_array().to_vec())
-            .bind(height)
-            .execute(&mut *self.connection().await?)
-            .await?;
+        self.run(
+            sqlx::query("INSERT OR REPLACE INTO last_final (id, txid, height) VALUES (1, ?, ?)")
+                .bind(txid.to_byte_array().to_vec())
+                .bind(height),
+        )
+        .await?;
         Ok(())
     }
 }

@@ -165,7 +165,7 @@ impl Store {
         let insert = "INSERT INTO sqlite_sequence SELECT ?1, ?2 WHERE ?1 NOT IN (SELECT name FROM sqlite_sequence)";
         for (table, last) in used {
             let query = sqlx::query(insert).bind(table).bind(last);
-            query.execute(&mut *self.connection().await?).await?;
+            self.run(query).await?;
         }
         Ok(())
     }

@@ -72,10 +72,12 @@ impl Store {
         let reference = normal_reference(kind, reference);
         if label.is_empty() {
             for store in self.label_owner(kind).into_iter().chain([self]) {
-                sqlx::query("DELETE FROM labels WHERE kind = ? AND reference = ?")
-                    .bind(kind.as_str())
-                    .bind(&reference)
-                    .execute(&mut *store.connection().await?)
+                store
+                    .run(
+                        sqlx::query("DELETE FROM labels WHERE kind = ? AND reference = ?")
+                            .bind(kind.as_str())
+                            .bind(&reference),
+                    )
                     .await?;
             }
             return Ok(());

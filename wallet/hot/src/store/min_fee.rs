@@ -12,9 +12,7 @@ impl Store {
     /// Writes only if the rate has changed.
     pub(crate) async fn set_min_fee(&self, sat_kvb: Option<u32>) -> Result<(), StoreError> {
         if self.min_fee().await? != sat_kvb {
-            sqlx::query("REPLACE INTO min_fee VALUES (1, ?)")
-                .bind(sat_kvb)
-                .execute(&mut *self.connection().await?)
+            self.run(sqlx::query("REPLACE INTO min_fee VALUES (1, ?)").bind(sat_kvb))
                 .await?;
         }
         Ok(())

@@ -50,9 +50,7 @@ impl Store {
             FROM json_each(?) WHERE txid = unhex(value ->> 0)";
         let rows = times.iter();
         let rows = Vec::from_iter(rows.map(|(txid, time)| (txid[..].to_lower_hex_string(), time)));
-        sqlx::query(update)
-            .bind(json!(rows).to_string())
-            .execute(&mut *self.connection().await?)
+        self.run(sqlx::query(update).bind(json!(rows).to_string()))
             .await?;
         Ok(())
     }

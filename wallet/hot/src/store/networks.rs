@@ -86,11 +86,12 @@ impl Store {
         )
     }
 
-    /// Opens a network's database through the main one, which is at `path`. The caller holds the wallet's lock.
+    /// Opens a network's database through the main one, which is at `path`. The caller holds the wallet's lock, and says whether the
+    /// network `was_used` before.
     pub(crate) async fn open_network(
         &self,
         path: &Path,
-        key: &str,
+        (key, was_used): (&str, bool),
         descriptors: &Descriptors,
     ) -> Result<Self, StoreError> {
         if key.is_empty() {
@@ -98,16 +99,16 @@ impl Store {
         }
         let mut store = self.open_unlinked(path, key, descriptors).await?;
         if store.revision().await? == 0 {
+            if was_used || self.has_past().await? != Some(false) || self.restore().await?.is_open()
+            {
+                store.begin_watching().await?;
+            }
             store.reserve_numbers(self).await?;
             // The revealed addresses of a database are not loaded before it has a wallet.
             let changes = Wallet::create(descriptors)?.take_changes();
             store.save(changes.as_ref()).await?;
         }
-        let receiving = descriptors.external().parse::<ExtendedDescriptor>();
-        let receiving = receiving
-            .map_err(|_| StoreError::OtherWallet)?
-            .descriptor_id();
-        let receiving = receiving.0.to_byte_array().to_vec();
+        let receiving = receiving_id(descriptors)?;
         if let Some(index) = self.last_revealed(&receiving).await? {
             store.raise_revealed(&receiving, index).await?;
         }
@@ -130,16 +131,17 @@ impl Store {
         descriptors: &Descriptors,
     ) -> Result<Self, StoreError> {
         let path = network_path(main, key);
-        let mut connection = self.main().connection().await?;
         // A backup of version 1 has these databases inside the main one.
         let packed = sqlx::query_scalar("SELECT contents FROM packed_databases WHERE key = ?");
-        let packed: Option<Vec<u8>> = packed.bind(key).fetch_optional(&mut *connection).await?;
+        let packed: Option<Vec<u8>> = packed
+            .bind(key)
+            .fetch_optional(&mut *self.main().connection().await?)
+            .await?;
         if let Some(bytes) = packed {
             atomic_file::replace(&path, &bytes, Mode::Private).map_err(sqlx::Error::Io)?;
             let delete = sqlx::query("DELETE FROM packed_databases WHERE key = ?");
-            delete.bind(key).execute(&mut *connection).await?;
+            self.main().run(delete.bind(key)).await?;
         }
-        drop(connection);
         Self::open(&path, descriptors, 0, self.clock.clone()).await
     }
 
@@ -163,15 +165,17 @@ impl Store {
         let replace = "REPLACE INTO networks (key, chain_id, first_block, instance, reverts, explorer, ticker, last_use) \
              VALUES (?, ?, ?, ?, ?, ?, ?, (SELECT coalesce(max(last_use), 0) + 1 FROM networks))";
         let identity = &network.identity;
-        sqlx::query(replace)
-            .bind(&network.key)
-            .bind(&identity.chain_id)
-            .bind(&identity.first_block)
-            .bind(identity.instance_id())
-            .bind(identity.instance.as_ref().map_or(0, |it| it.reverts))
-            .bind(&network.explorer)
-            .bind(&identity.ticker)
-            .execute(&mut *self.main().connection().await?)
+        self.main()
+            .run(
+                sqlx::query(replace)
+                    .bind(&network.key)
+                    .bind(&identity.chain_id)
+                    .bind(&identity.first_block)
+                    .bind(identity.instance_id())
+                    .bind(identity.instance.as_ref().map_or(0, |it| it.reverts))
+                    .bind(&network.explorer)
+                    .bind(&identity.ticker),
+            )
             .await?;
         Ok(())
     }
@@ -218,16 +222,14 @@ impl Store {
         if let Some(index) = self.last_revealed(&link.receiving).await? {
             link.main.raise_revealed(&link.receiving, index).await?;
         }
-        sqlx::query(
+        link.main.run(sqlx::query(
             "UPDATE networks SET last_use = (SELECT max(last_use) + 1 FROM networks) WHERE key = ?",
         )
-        .bind(&link.key)
-        .execute(&mut *link.main.connection().await?)
-        .await?;
+        .bind(&link.key)).await?;
         Ok(())
     }
 
-    async fn last_revealed(&self, descriptor: &[u8]) -> Result<Option<u32>, StoreError> {
+    pub(super) async fn last_revealed(&self, descriptor: &[u8]) -> Result<Option<u32>, StoreError> {
         let query = sqlx::query_scalar("SELECT last_index FROM revealed WHERE descriptor_id = ?");
         Ok(query
             .bind(descriptor)
@@ -305,6 +307,15 @@ impl Store {
         self.close().await;
         self.main().close().await;
     }
+}
+
+/// Returns the id of the receiving descriptor.
+pub(super) fn receiving_id(descriptors: &Descriptors) -> Result<Vec<u8>, StoreError> {
+    let receiving = descriptors.external().parse::<ExtendedDescriptor>();
+    let id = receiving
+        .map_err(|_| StoreError::OtherWallet)?
+        .descriptor_id();
+    Ok(id.0.to_byte_array().to_vec())
 }
 
 fn is_shared(kind: LabelKind) -> bool {

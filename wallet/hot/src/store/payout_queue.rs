@@ -78,18 +78,19 @@ impl Store {
         settings: ConfigurePayouts,
     ) -> Result<(), StoreError> {
         let text = json!(settings).to_string();
-        sqlx::query("UPDATE payout_queue SET settings = json_patch(settings, ?), error = NULL")
-            .bind(text)
-            .execute(&mut *self.connection().await?)
-            .await?;
+        self.run(
+            sqlx::query("UPDATE payout_queue SET settings = json_patch(settings, ?), error = NULL")
+                .bind(text),
+        )
+        .await?;
         Ok(())
     }
 
     pub(crate) async fn set_payout_error(&self, error: Option<&str>) -> Result<(), StoreError> {
-        sqlx::query("UPDATE payout_queue SET error = ?1 WHERE error IS NOT ?1")
-            .bind(error)
-            .execute(&mut *self.connection().await?)
-            .await?;
+        self.run(
+            sqlx::query("UPDATE payout_queue SET error = ?1 WHERE error IS NOT ?1").bind(error),
+        )
+        .await?;
         Ok(())
     }
 
@@ -106,7 +107,7 @@ impl Store {
              AND (SELECT instruction FROM requests WHERE request = payouts.request) = 'pay'";
         let query = sqlx::query(update).bind(json!(reasons).to_string());
         let query = query.bind(last).bind(later);
-        query.execute(&mut *self.connection().await?).await?;
+        self.run(query).await?;
         Ok(())
     }
 
@@ -114,7 +115,7 @@ impl Store {
     pub(crate) async fn defer_payouts(&self, ids: &[i64]) -> Result<(), StoreError> {
         let update = "UPDATE payouts SET queued_at = 0 WHERE id IN (SELECT value FROM json_each(?)) AND queued_at IS NOT 0";
         let query = sqlx::query(update).bind(json!(ids).to_string());
-        query.execute(&mut *self.connection().await?).await?;
+        self.run(query).await?;
         Ok(())
     }
 

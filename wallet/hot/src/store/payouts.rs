@@ -248,11 +248,7 @@ impl Store {
     ) -> Result<(), StoreError> {
         let update = "UPDATE payouts SET stage = 'cancelled', batch = NULL, attempt = NULL, error = NULL \
              WHERE id = ? AND attempt IS ? AND stage != 'cancelled'";
-        sqlx::query(update)
-            .bind(id)
-            .bind(attempt)
-            .execute(&mut *self.connection().await?)
-            .await?;
+        self.run(sqlx::query(update).bind(id).bind(attempt)).await?;
         Ok(())
     }
 }

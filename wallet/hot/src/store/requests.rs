@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 use sqlx::{Row, SqliteConnection, sqlite::SqliteRow};
 use synod_api::wallet::TokenName;
 use synod_wallet_core::{bitcoin::FeeRate, references::References};
+use synod_wallet_rules::decide::{Cancel, Permit};
 
 use super::{
     Batch, Store, StoreError,
@@ -24,6 +25,15 @@ impl Store {
         find(&mut *self.connection().await?, request).await
     }
 
+    /// Prevents further attempts of a payout.
+    pub(crate) async fn cancel(
+        &self,
+        _permit: Permit<Cancel>,
+        payout: &Request,
+    ) -> Result<(), StoreError> {
+        self.cancel_request(payout, i64::MAX).await.map(drop)
+    }
+
     /// Prevents further attempts of a request. Returns `false` if it has one after the payment with the number `newest`.
     pub(crate) async fn cancel_request(
         &self,
@@ -36,7 +46,7 @@ impl Store {
         let update = "UPDATE requests SET instruction = 'cancel' WHERE request = ?1 \
              AND NOT EXISTS (SELECT 1 FROM payments WHERE request = ?1 AND id > ?2)";
         let query = sqlx::query(update).bind(request.number).bind(newest);
-        let done = query.execute(&mut *self.connection().await?).await?;
+        let done = self.run(query).await?;
         Ok(done.rows_affected() == 1)
     }
 }

@@ -138,20 +138,20 @@ impl ResponseStore<'_> {
 
     /// Stores the response of a request that has created nothing, or updates the one that was stored with its effect.
     pub async fn save(self, response: &StoredResponse) -> Result<(), StoreError> {
-        save(
-            &mut *self.0.connection().await?,
-            Some(response),
-            self.0.now(|it| it.machine),
-        )
-        .await
+        let now = self.0.now(|it| it.machine);
+        self.0
+            .write_unversioned(async |connection| save(connection, Some(response), now).await)
+            .await
     }
 
     /// Deletes the response of a request whose effect was undone.
     pub(crate) async fn delete(self, key: &RequestKey) -> Result<(), StoreError> {
-        sqlx::query("DELETE FROM responses WHERE route = ? AND request_id = ?")
-            .bind(&key.route)
-            .bind(&key.id)
-            .execute(&mut *self.0.connection().await?)
+        self.0
+            .run(
+                sqlx::query("DELETE FROM responses WHERE route = ? AND request_id = ?")
+                    .bind(&key.route)
+                    .bind(&key.id),
+            )
             .await?;
         Ok(())
     }

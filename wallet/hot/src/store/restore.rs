@@ -1,11 +1,12 @@
 //! What a wallet knows about being a restored copy, and the assignment of requests to the spends that it has forgotten.
 
 use serde_json::json;
-use sqlx::SqliteConnection;
+use sqlx::{Row as _, SqliteConnection};
 use synod_wallet_core::{
     bitcoin::{Address, Script, Txid, hashes::Hash as _},
     wallet::ChangeSet,
 };
+use synod_wallet_rules::restore::{Cause, OpenRestore, Restore};
 
 use super::{
     Batch, PaymentState, PayoutRow, Store, StoreError,
@@ -16,13 +17,11 @@ use super::{
 };
 use crate::request::{BatchRequest, Payee, Purpose, Request, lost_spend::LostSpend};
 
-/// The record of a restore.
+/// The state of the restore, with what a database knows of other copies' spends.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Restore {
-    /// Whether the wallet comes from a backup, or was told so, and has not been reconciled.
-    pub(crate) is_declared: bool,
-    /// Whether a restore is open.
-    pub(crate) is_reconciling: bool,
+pub(crate) struct Standing {
+    pub(crate) restore: Restore,
+    pub(crate) revision: i64,
     /// Whether it has not been told which addresses were issued.
     pub(crate) lacks_addresses: bool,
     /// Whether unexplained spends were found since the last reconciliation, and not dismissed.
@@ -47,30 +46,65 @@ pub(crate) struct NewSpend {
 
 impl Store {
     pub(crate) async fn restore(&self) -> Result<Restore, StoreError> {
-        let query = "SELECT is_backup OR is_reconciling, is_reconciling, lacks_addresses, \
-             EXISTS (SELECT 1 FROM unexplained_spends WHERE status IN ('open', 'explained')), \
-             EXISTS (SELECT 1 FROM unexplained_spends WHERE status IN ('open', 'explained') AND NOT has_blocked), watched_from FROM restore";
-        let (is_declared, is_reconciling, lacks_addresses, is_detected, is_suspected, watched_from) =
-            sqlx::query_as(query)
-                .fetch_one(&mut *self.connection().await?)
-                .await?;
-        Ok(Restore {
-            is_declared,
-            is_reconciling,
-            lacks_addresses,
-            is_detected,
-            is_suspected,
-            watched_from,
+        Ok(self.standing().await?.restore)
+    }
+
+    pub(crate) async fn standing(&self) -> Result<Standing, StoreError> {
+        let query = "SELECT is_reconciling, is_backup, is_watching, is_alarmed, origin, synced_at IS NULL AS is_unsynced, \
+             last_request, last_payment, last_position, is_moved, revision, lacks_addresses, watched_from, \
+             EXISTS (SELECT 1 FROM unexplained_spends WHERE status IN ('open', 'explained')) AS is_detected, \
+             EXISTS (SELECT 1 FROM unexplained_spends WHERE status IN ('open', 'explained') AND NOT has_blocked) AS is_suspected \
+             FROM restore, restored_copy, watch, wallet";
+        let row = sqlx::query(query)
+            .fetch_one(&mut *self.connection().await?)
+            .await?;
+        let is = |column| row.try_get::<bool, _>(column);
+        let restore = if is("is_reconciling")? {
+            Restore::Open(OpenRestore {
+                cause: match row.try_get("origin")? {
+                    "backup" => Cause::Backup,
+                    "files" => Cause::Files,
+                    "seed" if is("is_unsynced")? => Cause::Unsynced,
+                    "seed" => Cause::Seed,
+                    _ if is("is_alarmed")? => Cause::Spend,
+                    _ => Cause::Declared,
+                },
+                last_request: row.try_get("last_request")?,
+                last_payment: row.try_get("last_payment")?,
+                last_position: row.try_get("last_position")?,
+                is_moved: is("is_moved")?,
+            })
+        } else if is("is_backup")? {
+            Restore::EarlierBackup
+        } else if is("is_watching")? {
+            Restore::Watching
+        } else {
+            Restore::None
+        };
+        Ok(Standing {
+            restore,
+            revision: row.try_get("revision")?,
+            lacks_addresses: is("lacks_addresses")?,
+            is_detected: is("is_detected")?,
+            is_suspected: is("is_suspected")?,
+            watched_from: row.try_get("watched_from")?,
         })
+    }
+
+    /// Returns a number that rises when a spend is found to be unexplained.
+    pub(crate) async fn count_unexplained(&self) -> Result<i64, StoreError> {
+        let query = sqlx::query_scalar("SELECT count(*) FROM unexplained_spends");
+        Ok(query.fetch_one(&mut *self.connection().await?).await?)
     }
 
     /// Records that a spend may have paid the request of an attempt, which is then examined again.
     pub(crate) async fn suspect_payer(&self, attempt: Txid, spend: Txid) -> Result<(), StoreError> {
-        sqlx::query("UPDATE payments SET suspected_payer = ?, is_closed = 0 WHERE txid = ?")
-            .bind(&spend[..])
-            .bind(&attempt[..])
-            .execute(&mut *self.connection().await?)
-            .await?;
+        self.run(
+            sqlx::query("UPDATE payments SET suspected_payer = ?, is_closed = 0 WHERE txid = ?")
+                .bind(&spend[..])
+                .bind(&attempt[..]),
+        )
+        .await?;
         Ok(())
     }
 
@@ -79,29 +113,43 @@ impl Store {
         let insert = "INSERT INTO unexplained_spends (txid, status, has_blocked) SELECT unhex(value), 'open', 1 FROM json_each(?) WHERE true \
              ON CONFLICT (txid) DO UPDATE SET status = 'open', has_blocked = 1 WHERE status != 'dismissed'";
         let query = sqlx::query(insert).bind(txid_list(txids));
-        query.execute(&mut *self.connection().await?).await?;
+        self.run(query).await?;
         Ok(())
     }
 
     /// An earlier release can have left a backup without an open restore. For that one, this also ends the holds of the
     /// unclaimed spends, except presumed sweeps, spends that have blocked a repeated request, and those in `kept`.
     pub(crate) async fn end_reconciliation(&self, kept: &[Txid]) -> Result<(), StoreError> {
+        let shared = "UPDATE key_use SET has_past = 1, is_stale = 0; UPDATE tokens SET state = 'removed' WHERE state = 'suspended'";
+        self.main().execute(shared).await?;
         let update = "UPDATE unexplained_spends SET status = 'reconciled' WHERE status = 'explained' OR status = 'open' AND (SELECT is_backup \
              AND NOT is_reconciling AND NOT EXISTS (SELECT 1 FROM payouts WHERE stage = 'queued') FROM restore) \
              AND swept_to IS NULL AND NOT has_blocked AND txid NOT IN (SELECT unhex(value) FROM json_each(?)); \
-             UPDATE restore SET is_backup = 0, is_reconciling = 0, \
+             UPDATE watch SET is_watching = 0, is_alarmed = 0; UPDATE restore SET is_backup = 0, is_reconciling = 0, \
              watched_from = coalesce(watched_from, (SELECT (SELECT max(height) FROM blocks) FROM wallet WHERE synced_at IS NOT NULL))";
         let query = sqlx::query(update).bind(txid_list(kept));
-        query.execute(&mut *self.connection().await?).await?;
+        self.run(query).await?;
         Ok(())
     }
 
     /// Records that a sync has ended, so that later spends are new. A reverted chain lowers the height.
     pub(crate) async fn watch_spends(&self) -> Result<(), StoreError> {
-        self.cancel_needless_recovery().await?;
-        let update = "UPDATE restore SET watched_from = tip FROM (SELECT max(height) AS tip FROM blocks) \
-             WHERE watched_from IS NULL AND NOT is_reconciling OR watched_from > tip";
-        self.execute(update).await
+        // Speed: most syncs have nothing to record.
+        let query = "SELECT is_upgrading OR watched_from IS NULL AND NOT is_reconciling OR (watched_from > (SELECT max(height) FROM blocks)) IS TRUE, \
+             is_reconciling AND origin = 'seed' FROM restore, restored_copy, watch";
+        let (is_due, is_recovery): (bool, bool) = sqlx::query_as(query)
+            .fetch_one(&mut *self.connection().await?)
+            .await?;
+        if is_recovery {
+            self.review_recovery().await?;
+        }
+        if is_due {
+            let update = "UPDATE watch SET is_upgrading = 0 WHERE is_upgrading; \
+                 UPDATE restore SET watched_from = tip FROM (SELECT max(height) AS tip FROM blocks) \
+                 WHERE watched_from IS NULL AND NOT is_reconciling OR watched_from > tip";
+            self.execute(update).await?;
+        }
+        Ok(())
     }
 
     /// Stores a change set, and records some spends as a sync does. Returns the new revision.
@@ -123,14 +171,14 @@ impl Store {
         let delete = "DELETE FROM unexplained_spends WHERE status = 'open' AND txid IN (SELECT unhex(value) FROM json_each(?)) \
              AND NOT (SELECT is_backup OR is_reconciling FROM restore)";
         let query = sqlx::query(delete).bind(txid_list(txids));
-        query.execute(&mut *self.connection().await?).await?;
+        self.run(query).await?;
         Ok(())
     }
 
     pub(crate) async fn dismiss_spends(&self, txids: &[Txid]) -> Result<(), StoreError> {
         let replace = "REPLACE INTO unexplained_spends (txid, status) SELECT unhex(value), 'dismissed' FROM json_each(?)";
         let query = sqlx::query(replace).bind(txid_list(txids));
-        query.execute(&mut *self.connection().await?).await?;
+        self.run(query).await?;
         Ok(())
     }
 
@@ -145,10 +193,7 @@ impl Store {
         let query = sqlx::query(
             "INSERT OR IGNORE INTO unexplained_spends (txid, status) VALUES (?, 'reconciled')",
         );
-        query
-            .bind(&txid[..])
-            .execute(&mut *self.connection().await?)
-            .await?;
+        self.run(query.bind(&txid[..])).await?;
         Ok(())
     }
 
@@ -163,10 +208,7 @@ impl Store {
         let query = sqlx::query(
             "UPDATE unexplained_spends SET status = 'explained' WHERE status = 'open' AND txid IN (SELECT unhex(value) FROM json_each(?))",
         );
-        query
-            .bind(txid_list(txids))
-            .execute(&mut *self.connection().await?)
-            .await?;
+        self.run(query.bind(txid_list(txids))).await?;
         Ok(())
     }
 
@@ -186,7 +228,7 @@ impl Store {
         let update = "UPDATE unexplained_spends SET status = 'open' WHERE txid IN (SELECT unhex(value) FROM json_each(?)); \
              UPDATE restore SET needs_review = 0";
         let query = sqlx::query(update).bind(txid_list(reopened));
-        query.execute(&mut *self.connection().await?).await?;
+        self.run(query).await?;
         Ok(())
     }
 
@@ -224,11 +266,12 @@ impl Store {
 
     /// Records that an unexplained spend is presumed to be a sweep to an address.
     pub(crate) async fn presume_sweep(&self, txid: Txid, to: &Address) -> Result<(), StoreError> {
-        sqlx::query("UPDATE unexplained_spends SET swept_to = ? WHERE txid = ?")
-            .bind(to.to_string())
-            .bind(&txid[..])
-            .execute(&mut *self.connection().await?)
-            .await?;
+        self.run(
+            sqlx::query("UPDATE unexplained_spends SET swept_to = ? WHERE txid = ?")
+                .bind(to.to_string())
+                .bind(&txid[..]),
+        )
+        .await?;
         Ok(())
     }
 

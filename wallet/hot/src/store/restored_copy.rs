@@ -3,15 +3,12 @@
 use std::path::Path;
 
 use sqlx::{Connection as _, SqliteConnection, sqlite::SqliteConnectOptions};
-use synod_wallet_core::{
-    bdk_wallet::{chain::DescriptorExt as _, descriptor::ExtendedDescriptor},
-    bitcoin::{Txid, hashes::Hash as _},
-    descriptors::Descriptors,
-};
+use synod_wallet_core::{bitcoin::Txid, descriptors::Descriptors};
+use synod_wallet_rules::restore::Cause;
 
-use super::{Store, StoreError, row::hash};
+use super::{Store, StoreError, networks::receiving_id, row::hash};
 
-/// Begins a restore of the origin `?1`, and voids the confirmations of an earlier one.
+/// Begins a restore of the origin `?1`, which is an alarm if `?2`, and voids the confirmations of an earlier one.
 ///
 /// A restored backup is noticed as copied files too, which is no second restore.
 ///
@@ -21,43 +18,29 @@ const BEGIN: &str = "REPLACE INTO restored_copy (id, origin, last_request, last_
      (SELECT coalesce(max(request), 0) FROM requests), (SELECT coalesce(max(id), 0) FROM payments), \
      (SELECT coalesce(max(position), 0) FROM payment_list), \
      (SELECT json_group_object(hex(descriptor_id), last_index) FROM revealed) FROM restore; \
-     DELETE FROM confirmations; \
+     DELETE FROM confirmations; DELETE FROM spare_address; UPDATE watch SET is_alarmed = ?2, missed_spend = NULL, is_watching = is_watching OR ?1 = 'seed'; \
      UPDATE restore SET is_reconciling = 1, lacks_addresses = 1, \
      backup_position = iif(EXISTS (SELECT 1 FROM payouts), coalesce(backup_position, 0), 0)";
 
-/// What a copy had when its restore began.
-#[derive(Debug, Clone, Copy)]
-pub(crate) struct RestoredCopy {
-    pub(crate) last_request: i64,
-    pub(crate) last_payment: i64,
-    pub(crate) last_position: i64,
-    /// Whether the move of all coins is irreversible, or was waived.
-    pub(crate) is_moved: bool,
-    /// Whether it comes from seed words.
-    pub(crate) is_recovered: bool,
-    /// Whether it may be the newest state of the wallet: it was not declared restored, and its original was not being restored.
-    pub(crate) may_be_newest: bool,
-}
+/// Holds back what all networks share: the tokens and the addresses. The parameter says that the wallet is not the newest.
+const SUSPEND: &str = "UPDATE tokens SET state = 'suspended' WHERE state = 'valid'; UPDATE key_use SET lacks_index = 1, is_stale = is_stale OR ?";
 
 /// Something that was repeated or confirmed during a restore.
 #[derive(Debug, Clone, Copy)]
-pub(crate) enum Confirmation<'a> {
+pub(crate) enum Confirmation {
     /// The request with this number is still to be paid.
     Request(i64),
     /// This transaction or PSBT is still to be sent.
     Payment(Txid),
-    /// The token with this id is valid.
-    Token(&'a str),
     /// This unmarked transaction is a batch.
     Batch(Txid),
 }
 
-impl Confirmation<'_> {
+impl Confirmation {
     fn row(self) -> (&'static str, String) {
         match self {
             Self::Request(number) => ("request", number.to_string()),
             Self::Payment(txid) => ("payment", txid.to_string()),
-            Self::Token(id) => ("token", id.to_owned()),
             Self::Batch(txid) => ("batch", txid.to_string()),
         }
     }
@@ -74,81 +57,77 @@ pub(crate) struct LaterEntry {
 }
 
 impl Store {
-    /// Begins the restore of copied files.
-    pub(crate) async fn begin_reconciliation(&self) -> Result<(), StoreError> {
-        self.begin_restore("files").await
-    }
-
-    /// Begins the restore of a wallet from seed words. A sync that finds no transaction ends it.
-    pub(crate) async fn begin_recovery(&self) -> Result<(), StoreError> {
-        self.begin_restore("seed").await
+    /// Begins a restore, also if one is open.
+    ///
+    /// Correctness: what is shared is held back first, so that a crash in between leaves no token valid. A marker speaks only for its
+    /// own database: otherwise a test network's database that is opened a month after a move would stop the shop.
+    pub(crate) async fn begin_restore(&self, cause: Cause) -> Result<(), StoreError> {
+        let (origin, shared) = match cause {
+            Cause::Backup => ("backup", Some(self)),
+            Cause::Files => ("files", Some(self)),
+            Cause::Unsynced => ("seed", None),
+            Cause::Seed => ("seed", Some(self.main())),
+            Cause::Spend | Cause::Declared => ("other", Some(self.main())),
+        };
+        if let Some(store) = shared {
+            let is_stale = !matches!(cause, Cause::Backup | Cause::Files);
+            store.run(sqlx::query(SUSPEND).bind(is_stale)).await?;
+        }
+        let begin = sqlx::query(BEGIN).bind(origin).bind(cause == Cause::Spend);
+        self.run(begin).await.map(drop)
     }
 
     /// Begins a restore, unless one is open. That one then ends only by its steps.
     pub(crate) async fn declare_restored(&self) -> Result<(), StoreError> {
-        if self.restored_copy().await?.is_some() {
-            self.execute("UPDATE restored_copy SET origin = 'other' WHERE origin != 'other'")
-                .await
+        if self.restore().await?.is_open() {
+            self.main()
+                .execute("UPDATE key_use SET is_stale = 1 WHERE NOT is_stale")
+                .await?;
+            let update = "UPDATE restored_copy SET origin = 'other' WHERE origin != 'other'; UPDATE watch SET is_alarmed = 0 WHERE is_alarmed";
+            self.execute(update).await
         } else {
-            self.begin_restore("other").await
+            self.begin_restore(Cause::Declared).await
         }
     }
 
-    async fn begin_restore(&self, origin: &str) -> Result<(), StoreError> {
-        self.write_unversioned(async |connection| {
-            sqlx::query(BEGIN).bind(origin).execute(connection).await?;
-            Ok(())
-        })
-        .await
-    }
-
-    /// Ends a restore as if it had not begun.
-    pub(crate) async fn cancel_restore(&self) -> Result<(), StoreError> {
+    /// Ends a restore as if it had not begun. If it is that of seed words, they have no history on any network.
+    pub(crate) async fn cancel_restore(&self, cause: Cause) -> Result<(), StoreError> {
+        let is_recovery = matches!(cause, Cause::Unsynced | Cause::Seed);
         let update = "UPDATE restore SET is_backup = 0, is_reconciling = 0, lacks_addresses = 0, \
              watched_from = coalesce(watched_from, (SELECT (SELECT max(height) FROM blocks) FROM wallet WHERE synced_at IS NOT NULL)), \
-             backup_position = iif((SELECT origin FROM restored_copy) = 'seed', NULL, backup_position)";
-        self.execute(update).await
-    }
-
-    /// Ends the restore of a wallet from seed words, if the sync that has just ended has found no history.
-    pub(crate) async fn cancel_needless_recovery(&self) -> Result<(), StoreError> {
-        let query = "SELECT 1 FROM restore, restored_copy WHERE is_reconciling AND origin = 'seed' \
-             AND NOT EXISTS (SELECT 1 FROM payment_list)";
-        let found = sqlx::query(query)
-            .fetch_optional(&mut *self.connection().await?)
-            .await?;
-        match found {
-            Some(_) => self.cancel_restore().await,
-            None => Ok(()),
+             backup_position = iif(?1, NULL, backup_position); UPDATE watch SET is_alarmed = 0, is_watching = is_watching AND NOT ?1";
+        self.run(sqlx::query(update).bind(is_recovery)).await?;
+        if is_recovery {
+            self.set_has_past(false).await?;
         }
+        Ok(())
     }
 
-    /// Returns what the copy had, if a restore is open.
-    pub(crate) async fn restored_copy(&self) -> Result<Option<RestoredCopy>, StoreError> {
-        let query = "SELECT last_request, last_payment, last_position, is_moved, origin = 'seed', origin != 'other' \
-             FROM restore, restored_copy WHERE is_reconciling";
-        let row: Option<(i64, i64, i64, bool, bool, bool)> = sqlx::query_as(query)
-            .fetch_optional(&mut *self.connection().await?)
-            .await?;
-        let Some((
-            last_request,
-            last_payment,
-            last_position,
-            is_moved,
-            is_recovered,
-            may_be_newest,
-        )) = row
-        else {
-            return Ok(None);
-        };
-        Ok(Some(RestoredCopy {
-            last_request,
-            last_payment,
-            last_position,
-            is_moved,
-            is_recovered,
-            may_be_newest,
-        }))
+    /// Takes back what a restore has held back of all networks.
+    pub(crate) async fn lift_suspension(&self) -> Result<(), StoreError> {
+        let update = "UPDATE tokens SET state = 'valid' WHERE state = 'suspended'; UPDATE key_use SET lacks_index = 0, is_stale = 0";
+        self.main().execute(update).await
+    }
+
+    /// Acts on a sync of a wallet from seed words. Without a history its restore ends, until the chain shows one.
+    pub(super) async fn review_recovery(&self) -> Result<(), StoreError> {
+        let query = sqlx::query_as(
+            "SELECT EXISTS (SELECT 1 FROM payment_list), lacks_addresses FROM restore",
+        );
+        let found = query.fetch_one(&mut *self.connection().await?).await?;
+        match found {
+            (false, _) => {
+                let update = "UPDATE restore SET is_reconciling = 0, lacks_addresses = 0, watched_from = 0, backup_position = NULL \
+                     WHERE (SELECT origin FROM restored_copy) = 'seed' AND NOT EXISTS (SELECT 1 FROM payment_list)";
+                self.execute(update).await
+            }
+            (true, true) => {
+                self.main()
+                    .execute("UPDATE key_use SET lacks_index = 1 WHERE NOT lacks_index")
+                    .await
+            }
+            (true, false) => Ok(()),
+        }
     }
 
     /// Returns the index of the last receiving address that the copy had issued.
@@ -156,19 +135,31 @@ impl Store {
         &self,
         descriptors: &Descriptors,
     ) -> Result<Option<u32>, StoreError> {
-        let receiving = descriptors.external().parse::<ExtendedDescriptor>();
-        let id = receiving
-            .map_err(|_| StoreError::OtherWallet)?
-            .descriptor_id();
         let query = "SELECT value FROM restored_copy, json_each(revealed) WHERE key = hex(?)";
-        let query = sqlx::query_scalar(query).bind(id.0.to_byte_array().to_vec());
+        let query = sqlx::query_scalar(query).bind(receiving_id(descriptors)?);
         Ok(query.fetch_optional(&mut *self.connection().await?).await?)
     }
 
     pub(crate) async fn mark_addresses_known(&self) -> Result<(), StoreError> {
         let update = "UPDATE restored_copy SET addresses_position = (SELECT coalesce(max(position), 0) FROM payment_list) \
              WHERE (SELECT lacks_addresses FROM restore); UPDATE restore SET lacks_addresses = 0 WHERE lacks_addresses";
-        self.execute(update).await
+        self.execute(update).await?;
+        self.main()
+            .execute("UPDATE key_use SET lacks_index = 0 WHERE lacks_index")
+            .await
+    }
+
+    /// Returns whether an address that the wallet would issue next may have been issued, on any network.
+    pub(crate) async fn lacks_index(&self) -> Result<bool, StoreError> {
+        let query = sqlx::query_as("SELECT lacks_addresses, lacks_index FROM restore, key_use");
+        let (own, shared): (bool, bool) = query.fetch_one(&mut *self.connection().await?).await?;
+        if own || self.link.is_none() {
+            return Ok(own || shared);
+        }
+        let query = sqlx::query_scalar("SELECT lacks_index FROM key_use");
+        Ok(query
+            .fetch_one(&mut *self.main().connection().await?)
+            .await?)
     }
 
     pub(crate) async fn mark_moved(&self) -> Result<(), StoreError> {
@@ -176,13 +167,14 @@ impl Store {
     }
 
     /// Records a confirmation, if a restore is open.
-    pub(crate) async fn confirm(&self, confirmation: Confirmation<'_>) -> Result<(), StoreError> {
-        confirm(&mut *self.connection().await?, confirmation).await
+    pub(crate) async fn confirm(&self, confirmation: Confirmation) -> Result<(), StoreError> {
+        self.write_unversioned(async |connection| confirm(connection, confirmation).await)
+            .await
     }
 
     pub(crate) async fn is_confirmed(
         &self,
-        confirmation: Confirmation<'_>,
+        confirmation: Confirmation,
     ) -> Result<bool, StoreError> {
         let (kind, id) = confirmation.row();
         let query = "SELECT EXISTS (SELECT 1 FROM confirmations WHERE kind = ? AND id = ?)";
@@ -225,7 +217,7 @@ impl Store {
 /// As [`Store::confirm`], in the caller's transaction.
 pub(super) async fn confirm(
     connection: &mut SqliteConnection,
-    confirmation: Confirmation<'_>,
+    confirmation: Confirmation,
 ) -> Result<(), StoreError> {
     let (kind, id) = confirmation.row();
     let insert =
@@ -242,7 +234,11 @@ pub(super) async fn mark_backup(path: &Path) -> Result<(), sqlx::Error> {
     let update = "UPDATE restore SET backup_position = (SELECT coalesce(max(position), 0) FROM payment_list), is_backup = 1 \
          WHERE NOT is_reconciling";
     sqlx::query(update).execute(&mut connection).await?;
-    let begin = sqlx::query(BEGIN).bind("backup");
+    let begin = sqlx::query(BEGIN).bind("backup").bind(false);
     begin.execute(&mut connection).await?;
+    sqlx::query(SUSPEND)
+        .bind(false)
+        .execute(&mut connection)
+        .await?;
     connection.close().await
 }

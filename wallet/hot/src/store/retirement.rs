@@ -12,12 +12,10 @@ impl Store {
     }
 
     pub(crate) async fn set_successor(&self, name: Option<&str>) -> Result<(), StoreError> {
-        sqlx::query(
+        self.main().run(sqlx::query(
             "UPDATE payout_queue SET settings = json_patch(settings, json_object('successor', ?))",
         )
-        .bind(name)
-        .execute(&mut *self.main().connection().await?)
-        .await?;
+        .bind(name)).await?;
         Ok(())
     }
 }

@@ -58,7 +58,7 @@ impl Store {
              UPDATE payments SET state = 'broadcast', end_reason = NULL, error = NULL WHERE end_reason = 'undone' \
              AND request = (SELECT request FROM requests WHERE request = ?1 AND NOT is_undone)";
         let query = sqlx::query(restore).bind(request.number);
-        query.execute(&mut *self.connection().await?).await?;
+        self.run(query).await?;
         Ok(())
     }
 }

@@ -210,5 +210,10 @@ pub(super) static SCHEMA: Schema = Schema::new(
             "spare address",
             include_str!("../../../../migrations/wallet/0041_spare_address.sql"),
         ),
+        (
+            42,
+            "witness",
+            include_str!("../../../../migrations/wallet/0042_witness.sql"),
+        ),
     ],
 );

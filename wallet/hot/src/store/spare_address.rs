@@ -10,7 +10,7 @@ impl Store {
 
     pub(crate) async fn set_spare_address(&self, index: u32) -> Result<(), StoreError> {
         let query = sqlx::query("REPLACE INTO spare_address VALUES (1, ?)").bind(index);
-        query.execute(&mut *self.connection().await?).await?;
+        self.run(query).await?;
         Ok(())
     }
 }

@@ -14,11 +14,12 @@ impl Store {
         let Some((sweep, checksum)) = sweep else {
             return self.execute("DELETE FROM surplus_sweep").await;
         };
-        sqlx::query("REPLACE INTO surplus_sweep (id, sweep, checksum) VALUES (1, ?, ?)")
-            .bind(json!(sweep).to_string())
-            .bind(checksum)
-            .execute(&mut *self.connection().await?)
-            .await?;
+        self.run(
+            sqlx::query("REPLACE INTO surplus_sweep (id, sweep, checksum) VALUES (1, ?, ?)")
+                .bind(json!(sweep).to_string())
+                .bind(checksum),
+        )
+        .await?;
         Ok(())
     }
 
@@ -31,10 +32,10 @@ impl Store {
     }
 
     pub(crate) async fn set_sweep_error(&self, error: Option<&str>) -> Result<(), StoreError> {
-        sqlx::query("UPDATE surplus_sweep SET error = ?1 WHERE error IS NOT ?1")
-            .bind(error)
-            .execute(&mut *self.connection().await?)
-            .await?;
+        self.run(
+            sqlx::query("UPDATE surplus_sweep SET error = ?1 WHERE error IS NOT ?1").bind(error),
+        )
+        .await?;
         Ok(())
     }
 }

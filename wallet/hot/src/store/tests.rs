@@ -421,13 +421,13 @@ async fn a_batch_that_fails_or_is_dropped_stores_nothing() {
 
 #[tokio::test]
 async fn a_new_database_takes_nothing_from_files_that_a_crash_left() {
-    let (directory, _first) = store().await;
+    let directory = tempfile::tempdir().expect("a directory");
     let file = |name: &str| directory.path().join(name);
-    std::fs::copy(file("a.sqlite-wal"), file("b.sqlite-wal")).expect("copied");
+    std::fs::write(file("b.sqlite-wal"), "").expect("written");
     std::fs::write(file("c.sqlite.empty"), "cut off").expect("written");
     for name in ["b.sqlite", "c.sqlite"] {
         let opened = Store::open(&file(name), &descriptors(2), 0, Clock::system()).await;
-        opened.expect("it is not the first wallet's");
+        opened.expect("opens");
     }
     assert!(!file("c.sqlite.empty").exists());
 }

@@ -118,11 +118,7 @@ impl WebhookStore<'_> {
     /// Deletes a webhook with its messages; `false` if there is none.
     pub async fn delete(self, id: i64) -> Result<bool, StoreError> {
         let delete = sqlx::query("DELETE FROM webhooks WHERE id = ?").bind(id);
-        Ok(delete
-            .execute(&mut *self.0.connection().await?)
-            .await?
-            .rows_affected()
-            > 0)
+        Ok(self.0.run(delete).await?.rows_affected() > 0)
     }
 
     /// Loads what a webhook was last sent about some transactions.

@@ -152,7 +152,9 @@ async fn find_number(
 }
 
 /// A table that an older schema lacks counts as empty.
-fn empty_if_missing<T: Default>(result: Result<T, sqlx::Error>) -> Result<T, sqlx::Error> {
+pub(super) fn empty_if_missing<T: Default>(
+    result: Result<T, sqlx::Error>,
+) -> Result<T, sqlx::Error> {
     match result {
         Err(sqlx::Error::Database(error)) if error.message().starts_with("no such table") => {
             Ok(T::default())

@@ -7,7 +7,7 @@ use std::{
     fs::{self, File},
     io::{self, ErrorKind},
     os::unix::fs::MetadataExt,
-    path::PathBuf,
+    path::{Path, PathBuf},
 };
 
 use synod_atomic_file::{lock, private};
@@ -20,7 +20,7 @@ use super::{
 use crate::exit::{Exit, Failure};
 
 /// What the names of a wallet's files end in.
-const ENDINGS: [&str; 10] = [
+const ENDINGS: [&str; 12] = [
     TOKENS_ENDING,
     KEYSTORE_ENDING,
     WATCH_ONLY_ENDING,
@@ -31,6 +31,8 @@ const ENDINGS: [&str; 10] = [
     ".sqlite-journal",
     ".sqlite-mark",
     ".sqlite-mark.new",
+    ".sqlite-mark.synced",
+    ".sqlite-mark.synced.new",
 ];
 /// Files by which programs keep off each other.
 const LOCKS: [&str; 4] = [
@@ -49,6 +51,12 @@ pub const HIDDEN_ENDINGS: [&str; 3] = [".lock", RENAME, DELETE];
 pub struct WalletLock {
     name: WalletName,
     _locks: Vec<File>,
+}
+
+fn left_over(path: &Path) -> Failure {
+    let message = format!("{} is left over from an earlier wallet", path.display());
+    Failure::new(Exit::Refused, "wallet-exists", message)
+        .hint("choose another name, or move that file away")
 }
 
 impl Home {
@@ -137,14 +145,24 @@ impl Home {
         Ok(endings)
     }
 
+    /// Refuses a name for which a new database could not be created, because the WAL of a missing one is in the way.
+    ///
+    /// # Errors
+    /// [`Exit::Refused`] then.
+    pub fn check_no_wal(&self, name: &WalletName) -> Result<(), Failure> {
+        let wal = self.file(name, ".sqlite-wal");
+        if wal.exists() && !self.file(name, DATABASE_ENDING).exists() {
+            return Err(left_over(&wal));
+        }
+        Ok(())
+    }
+
     fn check_unused(&self, name: &WalletName) -> Result<(), Failure> {
         self.free_name(name.as_str())?;
         for ending in self.endings(name)? {
             let path = self.file(name, &ending);
             if path.exists() {
-                let message = format!("{} is left over from an earlier wallet", path.display());
-                return Err(Failure::new(Exit::Refused, "wallet-exists", message)
-                    .hint("choose another name, or move that file away"));
+                return Err(left_over(&path));
             }
         }
         Ok(())

@@ -14,8 +14,8 @@ use crate::{
 
 /// Generate a new receiving address
 ///
-/// The address is stored before the response is sent, so it is never returned twice. A copy of a wallet lacks that record,
-/// and issues none until you send one more than the highest `index` that you hold as `min_index`.
+/// The address is stored before the response is sent, so it is never returned twice. During a restore the wallet may lack that
+/// record, and issues none until you send one more than the highest `index` that you hold as `min_index`.
 #[utoipa::path(
     post,
     path = "/v1/wallets/{name}/addresses",
@@ -39,20 +39,16 @@ pub(crate) async fn create(
 ) -> Result<(StatusCode, Json<AddressBody>), ApiError> {
     let label = label(body.label)?;
     let wallet = state.wallets.find(&name).await?;
-    if wallet.hot().awaits_history().await.map_err(of_hot)? && body.min_index.is_none() {
+    let restore = wallet.hot().restore().await.map_err(of_hot)?;
+    if restore.is_unsynced() && body.min_index.is_none() {
         wallet.refresh(state.wallets.explorer()).await?;
     }
-    wallet.join_feed(state.wallets.explorer()).await;
+    wallet.join_feed(state.wallets.explorer(), restore).await;
     if let Some(index) = body.min_index {
         wallet.hot().resume_addresses(index).await.map_err(of_hot)?;
     }
-    // A wallet that JSON-RPC has created issues addresses from any copy, as in Bitcoin Core.
-    let is_test_wallet = state.wallets.has_test_file(&name);
-    if !is_test_wallet {
-        wallet.hot().check_addresses_known().await.map_err(of_hot)?;
-    }
     // Bitcoin Core's `getnewaddress` begins at index 0, and no name stands for a wallet that JSON-RPC has created.
-    let may_be_first = label.is_none() && is_test_wallet;
+    let may_be_first = label.is_none() && state.wallets.has_test_file(&name);
     let body = wallet
         .hot()
         .issue_address(label.as_deref(), key.as_deref(), may_be_first)

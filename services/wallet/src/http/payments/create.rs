@@ -18,6 +18,7 @@ use synod_wallet_core::{
     psbt::Overrides,
     wallet::{Funding, Recipient},
 };
+use synod_wallet_hot::decide::Intent;
 use synod_wallet_hot::{
     explorer::Explorer,
     hot::Order,
@@ -115,8 +116,11 @@ pub(crate) async fn create(
     timelocks.check_funding(&state, &wallet, &payment).await?;
     let mut order = Box::pin(payment_order(&wallet, explorer, payment)).await;
     if let Ok(order) = &mut order {
-        order.ignores_restore = query.restored == Some(false);
-        order.is_repetition = query.restored == Some(true);
+        order.intent = match query.restored {
+            None => Intent::Plain,
+            Some(true) => Intent::Repetition,
+            Some(false) => Intent::KnownNew,
+        };
     }
     spend.respond(order, is_dry_run).await
 }

@@ -65,11 +65,11 @@ pub(crate) async fn configure(
         hot.dismiss_spend(txid).await.map_err(of_hot)?;
     }
     if query.restored == Some(true) {
-        hot.payouts().begin_reconciliation().await.map_err(of_hot)?;
+        hot.payouts().declare_restored().await.map_err(of_hot)?;
         wallet.refresh(state.wallets.explorer()).await?;
         hot.review_stake(state.wallets.explorer()).await;
     }
-    if query.reconciled == Some(true) && hot.needs_reconciliation().await.map_err(of_hot)? {
+    if query.reconciled == Some(true) && hot.restore().await.map_err(of_hot)?.lacks_requests() {
         let restoring = Box::pin(Restoring::load(&state, &wallet)).await?;
         restoring.end().await?;
     }

@@ -98,7 +98,8 @@ async fn complete(state: &AppState, signed: &mut Psbt) -> Result<(), ApiError> {
     let mut round = state.wallets.complete_round(work).await?;
     while let Some(wallet) = round.next().await {
         // The round includes unrelated wallets. What stays missing is reported by the caller.
-        if let Err(error) = synod_wallet_hot::reads::scope(wallet.hot().restore(signed)).await {
+        if let Err(error) = synod_wallet_hot::reads::scope(wallet.hot().complete_psbt(signed)).await
+        {
             tracing::debug!(wallet = wallet.hot().name(), %error, "a PSBT was not completed");
         }
     }
@@ -122,7 +123,7 @@ async fn broadcast(
         // The round includes unrelated wallets, whose failures must not stop the broadcast. Only a wallet that has made
         // the PSBT needs its lock for the check.
         if let Err(error) = Box::pin(checked).await
-            && (error.is_held() || matches!(error, HotError::MaybePaid(_)))
+            && (error.is_held() || matches!(error, HotError::Refused(_)))
         {
             return Err(of_hot(error));
         }
@@ -143,11 +144,14 @@ async fn broadcast(
             .round(Work::Draft(input.previous_output))
             .await;
         while let Some(wallet) = round.next().await {
-            wallet
-                .hot()
-                .deliveries()
-                .record_broadcast(transaction)
-                .await;
+            // The round includes unrelated wallets. One that is held finds the transaction with its next sync.
+            if !state.wallets.is_locked(wallet.hot().name()).await {
+                wallet
+                    .hot()
+                    .deliveries()
+                    .record_broadcast(transaction)
+                    .await;
+            }
         }
     }
     Ok(())

@@ -1,10 +1,12 @@
 //! `POST /v1/wallets/{name}/psbts/sign`.
 
 use axum::{extract::State, http::StatusCode};
+use serde::Deserialize;
 use synod_api::wallet::{SignPsbt, SignedPsbt};
-use synod_service::{ApiError, Json, Path};
-use synod_wallet_core::psbt::encode_base64;
+use synod_service::{ApiError, Json, Path, Query};
+use synod_wallet_core::psbt::{Overrides, encode_base64};
 use synod_wallet_hot::responses::txid_hex;
+use utoipa::IntoParams;
 
 use super::read;
 use crate::{
@@ -12,17 +14,26 @@ use crate::{
     problems::{RestoredPaymentProblem, WalletProblem},
 };
 
+/// The check that the caller overrides.
+#[derive(Debug, Clone, Copy, Default, Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct SignQuery {
+    /// True to sign a payment with the recipients and amounts of an earlier one, such as the next month's rent.
+    #[serde(default)]
+    allow_repeat: bool,
+}
+
 /// Sign a PSBT
 ///
 /// Signs with the wallet's unlocked keys: its own inputs, or those of a multisig wallet in the same directory of which it is
-/// a signer. A PSBT that the command line would refuse or warn about is refused, and there is no override.
+/// a signer. A PSBT that the command line would refuse or warn about is refused. Only a repeated payment can be allowed.
 #[utoipa::path(
     post,
     path = "/v1/wallets/{name}/psbts/sign",
     operation_id = "signPsbt",
     tag = "wallets",
     security(("bearer" = [])),
-    params(("name" = String, Path, description = "The wallet whose keys sign.")),
+    params(("name" = String, Path, description = "The wallet whose keys sign."), SignQuery),
     request_body = SignPsbt,
     responses(
         (status = 200, description = "The PSBT with the new signatures.", body = SignedPsbt),
@@ -33,11 +44,22 @@ use crate::{
 pub(crate) async fn sign(
     State(state): State<AppState>,
     Path(name): Path<String>,
+    Query(query): Query<SignQuery>,
     Json(body): Json<SignPsbt>,
 ) -> Result<Json<SignedPsbt>, ApiError> {
-    let signed = state.wallets.sign_psbt(&name, read(&body.psbt)?).await;
+    let overrides = Overrides {
+        repeat: query.allow_repeat,
+        ..Overrides::default()
+    };
+    let signed = state
+        .wallets
+        .sign_psbt(&name, read(&body.psbt)?, overrides)
+        .await;
     let signed = signed.map_err(|error| {
         let refused = ApiError::from(error);
+        if refused.problem().code == "same-payment-signed" {
+            return refused.with_hint("To pay it again, add `?allow_repeat=true`. A payment with a new `reference` needs no override, if the earlier ones have one too.");
+        }
         let is_rule = refused.status() == StatusCode::UNPROCESSABLE_ENTITY;
         if is_rule && refused.problem().hint.is_none() {
             let hint = "To override this check, run `synod-wallet psbt sign FILE -w NAME --dir WALLET_DIR`, which asks for confirmation or names the option for it.";

@@ -3,6 +3,7 @@
 use axum::extract::State;
 use synod_api::wallet::{SignPsbt, SignedPsbt};
 use synod_service::{ApiError, Json, Path};
+use synod_wallet_core::psbt::Overrides;
 use synod_wallet_core::{psbt::encode_base64, references};
 use synod_wallet_hot::responses::txid_hex;
 use synod_wallet_offline::commands::psbt::{REFERENCE_FAILURES, check_unattended, sign_on_device};
@@ -54,16 +55,16 @@ pub(crate) async fn sign_psbt(
         .await;
     let chain_state = chain_state.map_err(crate::error::of_hot)?;
     let has_references = !references::by_output(&psbt.unsigned_tx).is_empty();
+    let descriptors = wallet.hot().descriptors().clone();
     let signed = call_device(&state, move || {
-        let descriptors = wallet.hot().descriptors();
         sign_on_device(
-            (signer, descriptors),
+            (signer, &descriptors),
             psbt,
             chain_state.revealed,
             |review| {
                 let mut review = review.clone();
                 review.set_chain_state(chain_state);
-                check_unattended(&review)
+                check_unattended(&review, Overrides::default())
             },
         )
     });
@@ -73,6 +74,11 @@ pub(crate) async fn sign_psbt(
             false => error,
         }
     })?;
+    let expected = wallet
+        .hot()
+        .expect_signature(&signed.psbt.unsigned_tx)
+        .await;
+    expected.map_err(crate::error::of_hot)?;
     let inputs = signed.inputs.iter();
     let inputs = inputs.map(|input| u32::try_from(*input).map_err(ApiError::internal));
     Ok(Json(SignedPsbt {

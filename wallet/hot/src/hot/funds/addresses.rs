@@ -4,6 +4,7 @@ use synod_wallet_core::{
     bdk_wallet::KeychainKind, bitcoin::Address, labels::LabelKind, psbt::KeychainPosition,
     wallet::IndexedAddress,
 };
+use synod_wallet_rules::decide::{IssueAddress, Permit};
 
 use crate::hot::{HotError, HotWallet, LockedWallet, PayoutError, RecentWallet};
 
@@ -19,16 +20,17 @@ impl HotWallet {
     /// When the database fails.
     pub async fn new_address(&self) -> Result<IndexedAddress, HotError> {
         self.check_not_retired().await?;
-        self.check_addresses_known().await?;
         let mut locked = self.lock_recent().await?;
-        let new = self.reveal_address(&mut locked).await?;
+        let permit = self.permits().issue_address(&locked).await?;
+        let new = self.reveal_address(&permit, &mut locked).await?;
         self.save(&mut locked).await?;
         Ok(new)
     }
 
-    /// As [`Self::new_address`], without saving the address, and also in a copy that may have issued it before.
+    /// As [`Self::new_address`], without saving the address.
     pub(in crate::hot) async fn reveal_address(
         &self,
+        _permit: &Permit<IssueAddress>,
         locked: &mut LockedWallet<'_, RecentWallet>,
     ) -> Result<IndexedAddress, HotError> {
         self.check_not_retired().await?;
@@ -41,7 +43,7 @@ impl HotWallet {
         Ok(new)
     }
 
-    /// Returns the first receiving address without a payment or label; it is durable before it is returned.
+    /// Returns the first receiving address without a payment or label, which may have been issued; it is durable before it is returned.
     ///
     /// # Errors
     /// When the database fails.
@@ -79,6 +81,7 @@ impl HotWallet {
         self.check_not_retired().await?;
         self.reserve_first_address().await?;
         let mut locked = self.lock_recent().await?;
+        let permit = self.permits().issue_address(&locked).await?;
         let index = self.store.spare_address().await?;
         let spare = index.and_then(|index| {
             let address = self
@@ -93,10 +96,9 @@ impl HotWallet {
         {
             return Ok(spare);
         }
-        self.check_addresses_known().await?;
-        let mut new = self.reveal_address(&mut locked).await?;
+        let mut new = self.reveal_address(&permit, &mut locked).await?;
         if new.index == 0 {
-            new = self.reveal_address(&mut locked).await?;
+            new = self.reveal_address(&permit, &mut locked).await?;
         }
         self.save(&mut locked).await?;
         self.store.set_spare_address(new.index).await?;

@@ -37,6 +37,7 @@ impl HotWallet {
             revealed: wallet.revealed(),
         };
         let review = psbt::review(wallet.build_double_spend(original, to, fee)?, context);
+        self.expect_signature(&review.psbt().unsigned_tx).await?;
         let permitted = review.permit(Overrides {
             high_fee: true,
             ..Overrides::default()

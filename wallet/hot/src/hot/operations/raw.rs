@@ -133,8 +133,9 @@ impl HotWallet {
         let may_wait = transaction.is_lock_time_enabled()
             && transaction.lock_time.to_consensus_u32() > wallet.height();
         let request = Request::new(None, purpose);
+        let permit = self.permits().prebuilt(&request).await?;
         let stored = self
-            .store_signed(locked, request, None, transaction)
+            .store_signed(permit, locked, request, None, transaction)
             .await?;
         if !may_wait {
             return self

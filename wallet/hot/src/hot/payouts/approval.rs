@@ -59,9 +59,6 @@ impl Payouts<'_> {
 
     /// Holds the queued payouts of a token that is being revoked.
     pub async fn hold_token(self, id: &str) -> Result<(), HotError> {
-        self.hot.store.hold_token(id).await?;
-        // A revocation must not wait for the state lock. The next lock reloads the wallet instead.
-        self.hot.store.outdate_copies().await?;
-        Ok(())
+        Ok(self.hot.store.hold_token(id).await?)
     }
 }

@@ -9,6 +9,7 @@ use synod_wallet_core::{
     psbt::Overrides,
     wallet::{Funding, Payment, Recipient},
 };
+use synod_wallet_rules::{decide::Refusal, matching::match_payout};
 use tokio::sync::MutexGuard;
 
 use super::{
@@ -19,7 +20,6 @@ use crate::{
     explorer::Explorer,
     hot::{
         HotError, Order, Payouts, Plan,
-        restore::matching::match_payout,
         sending::attempts::{Attempt, current},
     },
     request::{BatchRequest, Caller, Purpose, Request, state::State},
@@ -92,7 +92,7 @@ impl<'w> Payouts<'w> {
             if self.hot.store.queued_payouts(0, 1).await?.is_empty() {
                 let held = self.hot.store.held_payouts(false).await?;
                 if !held.is_empty() {
-                    self.check_reconciled().await?;
+                    self.hot.permits().run_queue().await?;
                     self.check_unpaid(&held, &[]).await?;
                 }
                 return Ok(None);
@@ -213,7 +213,7 @@ impl<'w> Payouts<'w> {
                 let found = payouts
                     .iter()
                     .find_map(|it| match_payout(&spends, &it.output()));
-                found.map_or(Ok(()), |spend| Err(HotError::MaybePaid(spend.txid)))
+                found.map_or(Ok(()), |spend| Err(Refusal::MaybePaid(spend.txid).into()))
             }
         }
     }
@@ -227,13 +227,6 @@ impl<'w> Payouts<'w> {
             .is_some_and(|row| row.request.purpose.batch().is_some()))
     }
 
-    async fn check_reconciled(self) -> Result<(), HotError> {
-        if self.hot.store.restore().await?.is_reconciling {
-            return Err(PayoutError::Restored.into());
-        }
-        Ok(())
-    }
-
     /// Returns the fee rate and limits of the next batch. Fails while a restored queue is not reconciled.
     async fn batch_terms(
         self,
@@ -241,7 +234,7 @@ impl<'w> Payouts<'w> {
         settings: PayoutSettings,
         options: BatchOptions,
     ) -> Result<Terms, HotError> {
-        self.check_reconciled().await?;
+        self.hot.permits().run_queue().await?;
         let limits = Limits {
             fee_rate: self.fee_rate(settings, explorer).await?,
             cap: configured_fee_rate(settings.max_fee_rate_sat_vb)?,

@@ -16,6 +16,7 @@ use super::{
     configured_fee_rate,
 };
 use crate::{
+    decide::Intent,
     hot::{Extent, HotError, LockedWallet, Preview, RecentWallet},
     request::{Amendment, Purpose},
     responses::count,
@@ -70,7 +71,7 @@ impl<'w> Payouts<'w> {
             let wallet = locked.wallet();
             let (fee, purpose) = (
                 preview.review.fee_sat.unwrap_or(0),
-                &preview.request.purpose,
+                &preview.asked.request.purpose,
             );
             if let Purpose::Batch(batch) = purpose
                 && self.hot.store.is_any_limited(&batch.payouts).await?
@@ -118,7 +119,7 @@ impl<'w> Payouts<'w> {
                 }
                 shares.extend((is_child && !rows.is_empty()).then_some((parent, part)));
             }
-            if preview.is_automatic {
+            if preview.asked.intent == Intent::Automatic {
                 self.check(&charges).await?;
             }
             Ok(shares)

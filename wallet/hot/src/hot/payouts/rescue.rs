@@ -71,7 +71,7 @@ impl<'w> Rescue<'w> {
 
     /// Returns one payout of each unconfirmed batch, as of the last update of the account index; none of a restored queue.
     pub async fn batches(self) -> Result<Vec<i64>, HotError> {
-        if self.hot.store.restore().await?.is_reconciling {
+        if self.hot.store.restore().await?.is_open() {
             return Ok(Vec::new());
         }
         Ok(AccountStore(&self.hot.store).unfinished_batches().await?)
@@ -133,7 +133,7 @@ impl<'w> Rescue<'w> {
     /// Returns the unconfirmed payments that have opted into fee raising.
     pub async fn payments(self) -> Result<Vec<Txid>, HotError> {
         let mut found = Vec::new();
-        if self.fee_rate.is_none() || self.hot.store.restore().await?.is_reconciling {
+        if self.fee_rate.is_none() || self.hot.store.restore().await?.is_open() {
             return Ok(found);
         }
         let unconfirmed = self

@@ -11,6 +11,7 @@ use synod_wallet_core::{
 
 use super::{PayoutError, fees::share};
 use crate::{
+    decide::Refusal,
     explorer::Explorer,
     finality::Finality,
     hot::{
@@ -147,7 +148,10 @@ impl<'w> Payouts<'w> {
                 .check_unpaid(std::slice::from_ref(&row), attempts)
                 .await
             {
-                Err(HotError::MaybePaid(_) | HotError::Payout(PayoutError::PartlyPaid(_))) => true,
+                Err(
+                    HotError::Refused(Refusal::MaybePaid(_))
+                    | HotError::Payout(PayoutError::PartlyPaid(_)),
+                ) => true,
                 result => result.map(|()| false)?,
             };
         }

@@ -8,8 +8,13 @@ use synod_wallet_core::{
     bitcoin::{Txid, hashes::Hash as _},
     dates::parse_utc,
 };
+use synod_wallet_rules::{
+    matching::match_payout,
+    restore::{Cause, OpenRestore},
+    witness::is_unissued,
+};
 
-use super::{matching::match_payout, steps::has_paid};
+use super::steps::has_paid;
 use crate::{
     hot::{HotError, HotWallet, PayoutError},
     store::restored_copy::Confirmation,
@@ -29,11 +34,12 @@ impl HotWallet {
         let before = before
             .map(|it| parse_utc(it).ok_or(PayoutError::Date))
             .transpose()?;
+        self.permits().adopt_tokens(tokens).await?;
         for id in &answers.confirm_tokens {
             if !tokens.iter().any(|it| it.id == *id) {
                 return Err(HotError::NotFound("token".to_owned()));
             }
-            self.confirm_token(id).await?;
+            self.permits().confirm_token(id).await?;
         }
         for hash in &answers.approve_payments {
             self.check_listed(txid(hash)).await?;
@@ -51,13 +57,27 @@ impl HotWallet {
             self.dismiss_spend(txid(hash)).await?;
         }
         if let Some(period) = before {
-            Box::pin(self.dismiss_before(*period.start())).await?;
+            let old = Box::pin(self.dismissible_spends()).await?.into_iter();
+            let old = old
+                .filter(|(_, time)| time < period.start())
+                .map(|(txid, _)| txid);
+            self.dismiss_all(&Vec::from_iter(old)).await?;
         }
         if answers.waive_move {
             self.store.mark_moved().await?;
         }
+        let open = self.store.restore().await?.open();
+        if let Some(is_used) = answers.keys_used_elsewhere {
+            self.store.set_used_elsewhere(is_used).await?;
+            if is_used && open.is_some_and(|it| it.cause == Cause::Spend) {
+                return self.skip_steps(open).await;
+            }
+        }
         if answers.nothing_newer {
-            Box::pin(self.accept_as_newest()).await?;
+            if let Some(reason) = Box::pin(self.find_newer(open)).await? {
+                return Err(PayoutError::NotNewest(reason).into());
+            }
+            self.skip_steps(open).await?;
         }
         Ok(())
     }
@@ -80,8 +100,8 @@ impl HotWallet {
         self.dismiss_all(&[txid]).await
     }
 
-    /// Dismisses the spends in blocks from before a time, unless they may have paid a stored request.
-    async fn dismiss_before(&self, time: u64) -> Result<(), HotError> {
+    /// Returns the confirmed spends that cannot have paid a stored request, each with the time of its block.
+    pub(super) async fn dismissible_spends(&self) -> Result<Vec<(Txid, u64)>, HotError> {
         let duplicates = self.duplicate_spends(true).await?;
         let held = self.payouts().held_back().await?;
         let mut spends = self.lost_spends(None, false).await?;
@@ -92,15 +112,12 @@ impl HotWallet {
                     .iter()
                     .all(|it| match_payout(spends, &it.output()).is_none())
         });
-        let mut txids = Vec::from_iter(spends.iter().map(|it| it.txid));
+        let txids = Vec::from_iter(spends.iter().map(|it| it.txid));
         let locked = self.lock_about(&txids).await?;
-        txids.retain(|txid| {
-            let entry = locked.wallet().find_history_entry(*txid);
-            let mined_at = entry.and_then(|it| it.height.and(it.time));
-            mined_at.is_some_and(|it| it < time)
-        });
-        drop(locked);
-        self.dismiss_all(&txids).await
+        Ok(Vec::from_iter(txids.iter().filter_map(|&txid| {
+            let entry = locked.wallet().find_history_entry(txid)?;
+            Some((txid, entry.height.and(entry.time)?))
+        })))
     }
 
     async fn dismiss_all(&self, txids: &[Txid]) -> Result<(), HotError> {
@@ -111,35 +128,58 @@ impl HotWallet {
         Ok(())
     }
 
-    /// Ends a restore without its steps, unless the wallet or the chain shows that the copy is not the newest.
-    async fn accept_as_newest(&self) -> Result<(), HotError> {
-        let Some(copy) = self.store.restored_copy().await? else {
-            return Ok(());
+    /// Returns what shows that a copy is not the newest state of its wallet, if anything does.
+    pub(super) async fn find_newer(
+        &self,
+        open: Option<OpenRestore>,
+    ) -> Result<Option<String>, HotError> {
+        let elsewhere =
+            "the chain or its operator has begun its restore, on this network or another";
+        let stale = self.store.is_stale().await?.then(|| elsewhere.to_owned());
+        let Some(open) = open else {
+            return Ok(stale);
         };
-        let refusal = |reason: String| Err(HotError::from(PayoutError::NotNewest(reason)));
-        if !copy.may_be_newest {
-            return refusal(
-                "it was declared restored, or its original was being restored".to_owned(),
-            );
+        if !open.cause.may_be_newest() {
+            return Ok(Some(match open.cause {
+                Cause::Spend => "the chain has a spend that it has not made".to_owned(),
+                _ => "it was declared restored, or its original was being restored".to_owned(),
+            }));
         }
         for spend in self.lost_spends(None, false).await? {
             let listed = self.store.find_listed(spend.txid).await?;
-            if listed.is_none_or(|it| it.position > copy.last_position) {
-                return refusal(format!("it has no record of the spend {}", spend.txid));
+            if listed.is_none_or(|it| it.position > open.last_position) {
+                return Ok(Some(format!(
+                    "it has no record of the spend {}",
+                    spend.txid
+                )));
             }
         }
-        // The first address stands for the wallet's name, and is paid without being issued.
+        // A consolidation pays no request, but shows that the original went on.
+        if let Some(txid) = Box::pin(self.find_foreign_spend(open.last_position)).await? {
+            return Ok(Some(format!("it has no record of the spend {txid}")));
+        }
         let last = self.store.last_copied_address(&self.descriptors).await?;
         let addresses = self.addresses().await?;
-        let is_newer = |index: u32| index > last.unwrap_or(0);
-        if let Some(paid) = addresses.iter().find(|it| it.is_used && is_newer(it.index)) {
-            return refusal(format!(
-                "it has not issued {}, which was paid",
-                paid.address
-            ));
-        }
+        let paid = addresses
+            .iter()
+            .find(|it| it.is_used && is_unissued(it.index, last));
+        Ok(paid
+            .map(|it| format!("it has not issued {}, which was paid", it.address))
+            .or(stale))
+    }
+
+    /// Ends a restore without its steps, and releases what all networks share.
+    async fn skip_steps(&self, open: Option<OpenRestore>) -> Result<(), HotError> {
         let mut locked = self.lock_recent().await?;
-        self.store.cancel_restore().await?;
+        if let Some(open) = open {
+            // A sync may have begun another meanwhile.
+            if self.store.restore().await?.open().map(|it| it.cause) == Some(open.cause) {
+                self.store.cancel_restore(open.cause).await?;
+            }
+        }
+        if !self.store.restore().await?.is_open() {
+            self.store.lift_suspension().await?;
+        }
         // The new revision makes the next sync send what was held back.
         locked.committed(Some(self.store.save(None).await?));
         Ok(())

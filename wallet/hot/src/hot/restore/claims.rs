@@ -10,17 +10,17 @@ use synod_wallet_core::{
     references,
     wallet::{Origin, Wallet, is_stake_transaction},
 };
-use synod_wallet_offline::home::WATCH_ONLY_ENDING;
-
-use super::{
+use synod_wallet_rules::{
     batch_mark::is_marked,
+    claims::Record,
+    decide::Refusal,
     matching::{match_payment, suspect},
-    rules::{Record, find_payer},
-    unexplained::same_payment,
 };
+
+use super::unexplained::same_payment;
 use crate::{
     hot::{
-        HotError, HotWallet, LockedWallet, Order, PayoutError, Preview, View,
+        HotError, HotWallet, LockedWallet, PayoutError, View,
         sending::attempts::{Attempt, RequestOutcome},
     },
     request::{
@@ -55,15 +55,13 @@ impl HotWallet {
         if let Some(txid) = Box::pin(signed).await? {
             return Ok(Some(txid));
         }
-        let (restore, wanted) = (
-            self.store.restore().await?,
+        let (standing, wanted) = (
+            self.store.standing().await?,
             wanted(request.purpose.payees()),
         );
+        let is_restored = standing.restore.lacks_requests();
         let mut spends = self
-            .lost_spends(
-                common_script(&wanted, restore.is_declared),
-                restore.is_declared,
-            )
+            .lost_spends(common_script(&wanted, is_restored), is_restored)
             .await?;
         let mut locked = self.lock_request(request, &[]).await?;
         let payer = suspect(&spends, &wanted, fee_from_amount).map(|it| it.txid);
@@ -97,13 +95,13 @@ impl HotWallet {
             return Ok(Some(spend.txid));
         }
         drop(locked);
-        if restore.is_declared && !is_dry_run {
+        if is_restored && !is_dry_run {
             spends.retain(|it| suspect(from_ref(it), &wanted, fee_from_amount).is_some());
             self.keep_blocking(&spends).await?;
         }
         match payer {
-            Some(txid) => Err(HotError::MaybePaid(txid)),
-            None if restore.is_declared || restore.is_suspected => Ok(None),
+            Some(txid) => Err(Refusal::MaybePaid(txid).into()),
+            None if is_restored || standing.is_suspected => Ok(None),
             None => Err(PayoutError::NotRestored.into()),
         }
     }
@@ -215,38 +213,6 @@ impl HotWallet {
         Ok(())
     }
 
-    /// Returns whether the wallet is known to be restored, and has not been reconciled.
-    pub async fn needs_reconciliation(&self) -> Result<bool, HotError> {
-        Ok(self.store.restore().await?.is_declared)
-    }
-
-    /// Returns whether the wallet is watch-only. Its keys are then elsewhere, so spends without a request are normal.
-    pub(in crate::hot) fn is_watch_only(&self) -> bool {
-        let file = format!("{}{WATCH_ONLY_ENDING}", self.name);
-        self.lock_path.with_file_name(file).exists()
-    }
-
-    /// Returns the lost spends that an order is compared with before it is signed.
-    pub(in crate::hot) async fn suspects(&self, order: &Order) -> Result<Vec<LostSpend>, HotError> {
-        let is_compared = match order.request.purpose {
-            Purpose::Batch(_) => true,
-            Purpose::Amendment { .. } => false,
-            _ => order.request.key.is_some() && !order.ignores_restore,
-        };
-        if !is_compared {
-            return Ok(Vec::new());
-        }
-        let restore = self.store.restore().await?;
-        let wanted = wanted(order.request.purpose.payees());
-        let since_backup = restore.is_declared && !wanted.is_empty();
-        let script = common_script(&wanted, since_backup);
-        match (since_backup, restore.is_detected) {
-            (true, _) => self.lost_spends(script, true).await,
-            (false, true) => self.review_spends(script).await,
-            (false, false) => Ok(Vec::new()),
-        }
-    }
-
     /// Returns the unexplained spends as [`Self::lost_spends`] does, and records which are explained by now.
     pub(in crate::hot) async fn review_spends(
         &self,
@@ -282,7 +248,7 @@ impl HotWallet {
         if txids.is_empty() {
             return Ok(Examined::default());
         }
-        let is_restored = self.store.restore().await?.is_declared;
+        let is_restored = self.store.restore().await?.lacks_requests();
         let locked = self.lock_about(&txids).await?;
         let (wallet, mut found, mut displaced) = (locked.wallet(), Examined::default(), Vec::new());
         for txid in txids {
@@ -403,7 +369,7 @@ fn with_payer(error: HotError, payer: Option<Txid>) -> HotError {
 
 /// Returns the reason that is shown while an unexplained spend blocks a request.
 pub(in crate::hot) fn held_by(spend: Txid) -> String {
-    format!("blocked, because {}", HotError::MaybePaid(spend))
+    format!("blocked, because {}", Refusal::MaybePaid(spend))
 }
 
 fn is_bumped(wallet: &Wallet, transaction: &Transaction) -> bool {
@@ -451,27 +417,6 @@ pub(in crate::hot) fn describe(wallet: &Wallet, txid: Txid, transaction: Transac
         is_remainder: false,
         batch: None,
     }
-}
-
-/// Fails if a lost spend may have paid an order. A payment is checked even if it could not be `built`, because that spend may
-/// have used up its funds.
-pub(in crate::hot) fn check_unpaid(
-    spends: &[LostSpend],
-    order: &Order,
-    wallet: &Wallet,
-    built: Option<&Preview>,
-) -> Result<(), HotError> {
-    if spends.is_empty() {
-        return Ok(());
-    }
-    let built = built.map(|it| outputs(wallet, &it.review.psbt().unsigned_tx));
-    find_payer(
-        spends,
-        &order.request.purpose,
-        &built.unwrap_or_default(),
-        order.fee_from_amount(),
-    )
-    .map_or(Ok(()), |payer| Err(HotError::MaybePaid(payer)))
 }
 
 /// Returns the outputs of a transaction, without change and references.

@@ -1,11 +1,9 @@
 //! Claims of the transaction that a request's caller has named with `paid_by`, and the reasons for which they fail.
 
 use synod_wallet_core::bitcoin::Txid;
+use synod_wallet_rules::matching::match_payment;
 
-use super::{
-    claims::{common_script, describe},
-    matching::match_payment,
-};
+use super::claims::{common_script, describe};
 use crate::{
     hot::{HotError, HotWallet, sending::attempts::RequestOutcome},
     request::{Request, lost_spend::wanted},

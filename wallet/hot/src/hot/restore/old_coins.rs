@@ -10,6 +10,7 @@ use synod_wallet_core::{
     psbt::MAX_FEE_SHARE_PERCENT,
     wallet::{CoinView, Wallet},
 };
+use synod_wallet_rules::witness::Custody;
 
 use crate::{
     explorer::Explorer,
@@ -65,10 +66,11 @@ impl HotWallet {
         &self,
         explorer: Option<&Explorer>,
     ) -> Result<bool, HotError> {
-        let Some(copy) = self.store.restored_copy().await?.filter(|it| !it.is_moved) else {
+        let standing = self.store.standing().await?;
+        let Some(copy) = standing.restore.open().filter(|it| !it.is_moved) else {
             return Ok(true);
         };
-        if self.store.restore().await?.lacks_addresses
+        if standing.lacks_addresses
             || !Box::pin(self.old_coins(copy.last_payment, explorer))
                 .await?
                 .is_empty()
@@ -101,7 +103,7 @@ impl HotWallet {
         let free = self.without_young_rewards(free, fresh.age).await?;
         let (frozen, movable): (Vec<_>, Vec<_>) = free.into_iter().partition(|it| it.is_frozen);
         let rate = self.default_fee_rate(None).await?;
-        let limit = if self.is_watch_only() {
+        let limit = if self.custody == Custody::WatchOnly {
             MAX_PSBT_COINS
         } else {
             MAX_COINS

@@ -8,8 +8,9 @@ use std::collections::HashMap;
 use futures_util::future::BoxFuture;
 use synod_api::{AmountSat, wallet::UnclaimedOutput};
 use synod_wallet_core::{NETWORK, bitcoin::Address, wallet::Wallet};
+use synod_wallet_rules::{claims::claim, matching::match_payout, restore::Cause};
 
-use super::{claims::held_by, matching::match_payout, rules::claim, steps::Surroundings};
+use super::{claims::held_by, steps::Surroundings};
 use crate::{
     hot::{
         HotError, PayoutError, Payouts,
@@ -30,9 +31,10 @@ const MAX_UNCLAIMED_LISTED: usize = 1000;
 /// When the database fails.
 impl<'w> Payouts<'w> {
     /// Declares that the wallet is a copy, and so begins a restore unless one is open.
-    pub async fn begin_reconciliation(self) -> Result<(), HotError> {
+    pub async fn declare_restored(self) -> Result<(), HotError> {
         let _batching = self.shared.batching.lock().await;
         self.hot.store.declare_restored().await?;
+        self.hot.log_restore(Cause::Declared);
         Box::pin(self.hot.record_overlooked_spends()).await?;
         // Otherwise the first repeated request would do this, while other payments wait for their turn.
         Ok(self.hot.store.index_scripts().await?)
@@ -42,8 +44,8 @@ impl<'w> Payouts<'w> {
     pub async fn finish_reconciliation(self, around: Surroundings<'w>) -> Result<(), HotError> {
         let _batching = self.shared.batching.lock().await;
         if let Some(step) = self.open_steps(around).await?.first() {
-            let reason = format!("this step is open: {}", step.detail.trim_end_matches('.'));
-            return Err(PayoutError::RestoreOpen(reason).into());
+            let detail = step.detail.trim_end_matches('.');
+            return Err(PayoutError::StepOpen(detail.to_owned()).into());
         }
         let kept = Vec::from_iter(self.hot.duplicate_spends(false).await?.into_keys());
         // Correctness: spends outside `kept` stop blocking new requests. If one of them may have paid a rejected request, that is
@@ -84,7 +86,7 @@ impl<'w> Payouts<'w> {
 
     /// Returns a payout; in a restored queue, after looking for its payment. The caller holds the batching lock.
     pub(in crate::hot) async fn recovered_row(self, id: i64) -> Result<PayoutRow, HotError> {
-        if self.hot.store.restore().await?.is_reconciling {
+        if self.hot.store.restore().await?.is_open() {
             self.recover_payout(&self.row(id).await?).await?;
         }
         self.row(id).await

@@ -13,17 +13,18 @@ use synod_wallet_core::{
     references,
     wallet::{Obstacle, Wallet},
 };
-
-use super::{
-    claims::outputs,
-    holds::HELD_BACK,
+use synod_wallet_rules::{
+    claims::find_payer,
+    decide::Refusal,
     matching::{is_contested, match_payment, match_payout},
-    rules::find_payer,
+    witness::Custody,
 };
+
+use super::claims::outputs;
 use crate::{
     explorer::Explorer,
     hot::{
-        HotError, HotWallet, PayoutError, RecentWallet,
+        HotError, HotWallet, RecentWallet,
         sending::{
             attempts::{Attempt, current},
             payment_id::unsigned_txid,
@@ -118,7 +119,7 @@ impl HotWallet {
     /// responds. Its result is ignored, because signing also works without an explorer.
     ///
     /// # Errors
-    /// [`HotError::MaybePaid`] if another copy of the wallet may have paid its request; when the database fails.
+    /// [`HotError::Refused`] if another copy of the wallet may have paid or abandoned it; when the database fails.
     pub async fn check_psbt(
         &self,
         transaction: &Transaction,
@@ -126,7 +127,8 @@ impl HotWallet {
         sync: impl Future,
     ) -> Result<(), HotError> {
         let txid = unsigned_txid(transaction.clone());
-        let is_checked = !self.is_watch_only() || self.store.restored_copy().await?.is_some();
+        let is_checked =
+            self.custody != Custody::WatchOnly || self.store.restore().await?.is_open();
         let Some(row) = self.newest_row(txid).await?.filter(|it| {
             is_checked && matches!(it.state, PaymentState::Draft | PaymentState::Released)
         }) else {
@@ -137,7 +139,7 @@ impl HotWallet {
         {
             sync.await;
         }
-        self.check_not_held(txid).await?;
+        self.permits().resend(txid).await?;
         // A claim unblocks the request. If the claimed spend has other coins, the PSBT is still valid and would pay a second
         // time.
         let attempts = Box::pin(self.attempts_beside(&row)).await?;
@@ -155,25 +157,8 @@ impl HotWallet {
                 && attempt.facts.state() >= State::Unsent
                 && self.store.was_unexplained(attempt.txid).await?
             {
-                return Err(HotError::MaybePaid(attempt.txid));
+                return Err(Refusal::MaybePaid(attempt.txid).into());
             }
-        }
-        Ok(())
-    }
-
-    /// Fails if an unexplained spend or an open restore blocks a PSBT or an undelivered transaction.
-    pub(in crate::hot) async fn check_not_held(&self, txid: Txid) -> Result<(), HotError> {
-        if let Some(payer) = self.holding_spends(txid).await?.pop() {
-            return Err(HotError::MaybePaid(payer));
-        }
-        if Box::pin(self.is_held_back(txid)).await?
-            && self
-                .read_about(&[txid], |it| {
-                    it.is_undelivered(txid) || !it.is_canonical(txid)
-                })
-                .await?
-        {
-            return Err(PayoutError::RestoreOpen(HELD_BACK.to_owned()).into());
         }
         Ok(())
     }

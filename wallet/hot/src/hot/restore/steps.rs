@@ -3,22 +3,25 @@
 use std::{collections::HashMap, slice::from_ref};
 
 use futures_util::future::BoxFuture;
-use synod_api::wallet::{Reconciliation, RestoreStep, TokenName};
+use synod_api::wallet::{Reconciliation, RestoreCause, RestoreStep, StepRequest, TokenName};
 use synod_wallet_core::{
     NETWORK,
     bdk_wallet::KeychainKind,
     bitcoin::{Address, Txid},
 };
-
-use super::{
+use synod_wallet_rules::{
+    decide::{Hold, Refusal},
     matching::match_payout,
-    wording::{Doubt, Wording},
+    restore::{Cause, OpenRestore},
+    witness::Custody,
 };
+
+use super::wording::{Doubt, Wording};
 use crate::{
     explorer::Explorer,
     hot::{HotError, HotWallet, Payouts, RecentWallet},
     request::{Instruction, lost_spend::LostSpend},
-    store::{PaymentState, PayoutRow, restored_copy::RestoredCopy},
+    store::{PaymentState, PayoutRow},
 };
 
 /// The most steps that are listed.
@@ -47,12 +50,39 @@ impl<'w> Payouts<'w> {
         let _batching = self.shared.batching.lock().await;
         let mut list = Reconciliation::default();
         list.steps = self.open_steps(around).await?;
-        list.restored = self.hot.store.restored_copy().await?.is_some();
+        let open = self.hot.store.restore().await?.open();
+        list.restored = open.is_some();
+        list.cause = open.map(|it| match it.cause {
+            Cause::Backup | Cause::Files => RestoreCause::Copy,
+            Cause::Unsynced | Cause::Seed => RestoreCause::Seed,
+            Cause::Spend => RestoreCause::Spend,
+            Cause::Declared => RestoreCause::Declared,
+        });
+        if let Some(open) = open {
+            list.shortcuts = Box::pin(self.shortcuts(open)).await?;
+        }
         if list.restored && list.steps.is_empty() {
             list.steps.push(self.hot.wording().end());
         }
         list.steps.truncate(MAX_STEPS);
         Ok(list)
+    }
+
+    /// Returns the answers that settle many steps at once, as far as they can be true.
+    async fn shortcuts(self, open: OpenRestore) -> Result<Vec<StepRequest>, HotError> {
+        let (hot, wording, mut found) = (self.hot, self.hot.wording(), Vec::new());
+        if hot.find_newer(Some(open)).await?.is_none() {
+            found.push(wording.nothing_newer(open.cause));
+        }
+        if open.cause == Cause::Spend {
+            found.push(wording.used_elsewhere());
+        }
+        if open.cause == Cause::Seed {
+            let old = hot.dismissible_spends().await?;
+            let last = old.iter().map(|(_, time)| *time).max();
+            found.extend(last.map(|time| wording.dismiss_all(old.len(), time)));
+        }
+        Ok(found)
     }
 
     /// Returns all steps but the end. The caller holds the batching lock.
@@ -61,8 +91,8 @@ impl<'w> Payouts<'w> {
         around: Surroundings<'w>,
     ) -> BoxFuture<'w, Result<Vec<RestoreStep>, HotError>> {
         Box::pin(async move {
-            let (hot, mut steps) = (self.hot, Vec::new());
-            let Some(copy) = hot.store.restored_copy().await? else {
+            let (hot, mut steps) = (self.hot, self.shared_steps(around.tokens).await?);
+            let Some(copy) = hot.store.restore().await?.open() else {
                 return Ok(steps);
             };
             // A spend that payouts have claimed no longer counts as the fee bump of another batch. That batch's payouts are then
@@ -72,18 +102,31 @@ impl<'w> Payouts<'w> {
             }
             // What was released since the last sync is sent, and no longer open.
             drop(hot.begin_spend(Some(around.explorer)).await?);
-            if hot.store.restore().await?.lacks_addresses {
-                steps.push(hot.wording().addresses());
-            }
-            for token in around.tokens {
-                if hot.is_token_held(&token.id).await? {
-                    steps.push(hot.wording().token(token));
-                }
-            }
             steps.extend(hot.coin_steps(copy, around.explorer).await?);
             steps.extend(self.claim_steps(around.sweep_target).await?);
             Ok(steps)
         })
+    }
+
+    /// Returns the steps that hold for all networks, and so can be open without a restore on this one.
+    async fn shared_steps(self, tokens: &[TokenName]) -> Result<Vec<RestoreStep>, HotError> {
+        let (hot, mut steps) = (self.hot, Vec::new());
+        if hot.store.lacks_index().await? {
+            let addresses = hot.addresses().await?;
+            let paid = addresses.iter().filter(|it| it.is_used).map(|it| it.index);
+            steps.push(hot.wording().addresses(paid.max()));
+        }
+        hot.permits().adopt_tokens(tokens).await?;
+        for token in tokens {
+            match hot.permits().use_token(&token.id).await {
+                Err(HotError::Refused(Refusal::Held(Hold::Token))) => {
+                    steps.push(hot.wording().token(token));
+                }
+                Ok(_) | Err(HotError::Refused(_)) => {}
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(steps)
     }
 
     /// Returns the steps of the unclaimed spends, and of the payouts that nobody has repeated.
@@ -145,7 +188,7 @@ impl<'w> Payouts<'w> {
     /// Returns the unpaid payouts of the copy that were neither repeated nor approved, oldest first.
     pub(super) async fn held_back(self) -> Result<Vec<PayoutRow>, HotError> {
         let mut held = Vec::new();
-        if self.hot.store.restored_copy().await?.is_some() {
+        if self.hot.store.restore().await?.is_open() {
             for payout in self.unpaid().await?.into_iter().rev() {
                 if self.hot.is_request_held(&payout.request).await? {
                     held.push(payout);
@@ -184,14 +227,14 @@ impl HotWallet {
     fn wording(&self) -> Wording<'_> {
         Wording {
             name: &self.name,
-            is_watch_only: self.is_watch_only(),
+            is_watch_only: self.custody == Custody::WatchOnly,
         }
     }
 
     /// Returns the steps of the payments that the network lacks, and of the move.
     async fn coin_steps(
         &self,
-        copy: RestoredCopy,
+        copy: OpenRestore,
         explorer: &Explorer,
     ) -> Result<Vec<RestoreStep>, HotError> {
         let (wording, mut steps) = (self.wording(), Vec::new());
@@ -203,7 +246,7 @@ impl HotWallet {
                 .chain(drafts.iter().map(|it| (it.txid, Some(it.id))))
                 .collect();
             for (txid, draft) in waiting {
-                if self.is_held_back(txid).await? {
+                if self.permits().is_held_back(txid).await? {
                     steps.push(wording.payment(txid, draft, true));
                 }
             }
@@ -211,10 +254,10 @@ impl HotWallet {
         }
         let old = Box::pin(self.old_coins(copy.last_payment, Some(explorer))).await?;
         for &txid in &old.undelivered {
-            steps.push(wording.payment(txid, None, self.is_held_back(txid).await?));
+            steps.push(wording.payment(txid, None, self.permits().is_held_back(txid).await?));
         }
         for draft in &old.drafts {
-            let is_held = self.is_held_back(draft.txid).await?;
+            let is_held = self.permits().is_held_back(draft.txid).await?;
             steps.push(wording.payment(draft.txid, Some(draft.id), is_held));
         }
         if !old.frozen.is_empty() {

@@ -10,8 +10,9 @@ use synod_wallet_core::{
     references,
     wallet::{ChangeSet, Wallet, is_stake_transaction},
 };
+use synod_wallet_rules::{claims::find_payer, decide::Refusal, witness::Custody};
 
-use super::{claims::outputs, rules::find_payer};
+use super::claims::outputs;
 use crate::{
     explorer::Explorer,
     hot::{HotError, HotWallet, LockedWallet, sending::payment_id::unsigned_txid},
@@ -20,7 +21,7 @@ use crate::{
 };
 
 /// The transactions that are examined at a time.
-const STEP: u32 = 500;
+pub(super) const STEP: u32 = 500;
 
 /// # Errors
 /// When the database fails.
@@ -45,22 +46,26 @@ impl HotWallet {
         }
     }
 
-    /// Fails with [`HotError::MaybePaid`] if an unexplained spend blocks a stake request that could not be built. For example,
+    /// Fails with [`Refusal::MaybePaid`] if an unexplained spend blocks a stake request that could not be built. For example,
     /// that spend has already unbonded the output that the request names.
     pub async fn check_stake_request(&self, purpose: &Purpose) -> Result<(), HotError> {
         let spends = Box::pin(self.lost_spends(None, false)).await?;
-        find_payer(&spends, purpose, &[], false).map_or(Ok(()), |it| Err(HotError::MaybePaid(it)))
+        find_payer(&spends, purpose, &[], false)
+            .map_or(Ok(()), |it| Err(Refusal::MaybePaid(it).into()))
     }
 
-    /// Returns the spends that some changes of the wallet reveal. The commit of those changes must record them.
+    /// Returns the spends that some changes of the wallet reveal, after opening the restore that they call for. The commit of those changes must record them.
     pub(in crate::hot) async fn new_spends(
         &self,
         wallet: &Wallet,
         changes: Option<&ChangeSet>,
     ) -> Result<Vec<NewSpend>, HotError> {
-        let possible = changes.map(|it| wallet.possible_spends(it));
-        self.select_spends(wallet, possible.unwrap_or_default())
-            .await
+        let Some(changes) = changes else {
+            return Ok(Vec::new());
+        };
+        let possible = wallet.possible_spends(changes);
+        Box::pin(self.heed_chain(wallet, changes, &possible)).await?;
+        self.select_spends(wallet, possible).await
     }
 
     /// Stores the changes of the wallet with the spends that they reveal.
@@ -86,7 +91,7 @@ impl HotWallet {
             };
             from = last.position - 1;
             let mut txids = Vec::from_iter(listed.iter().map(|it| it.txid));
-            let is_watch_only = self.is_watch_only();
+            let is_watch_only = self.custody == Custody::WatchOnly;
             if !is_watch_only {
                 txids = self.possibly_returned(&txids).await?;
             }
@@ -149,11 +154,11 @@ impl HotWallet {
         &self,
         mut found: Vec<(Transaction, Option<u32>)>,
     ) -> Result<(), HotError> {
-        if found.is_empty() || self.is_watch_only() {
+        if found.is_empty() || self.custody == Custody::WatchOnly {
             return Ok(());
         }
-        let restore = self.store.restore().await?;
-        let Some(watched_from) = restore.watched_from.or(restore.is_reconciling.then_some(0))
+        let standing = self.store.standing().await?;
+        let Some(watched_from) = standing.watched_from.or(standing.restore.open().map(|_| 0))
         else {
             return Ok(());
         };
@@ -191,7 +196,7 @@ impl HotWallet {
             return Ok(Vec::new());
         }
         let restore = self.store.restore().await?;
-        if self.is_watch_only() && !restore.is_reconciling {
+        if self.custody == Custody::WatchOnly && !restore.is_open() {
             // Outside a restore, a watch-only wallet has no unexplained spends, except those that have blocked a repeated request, and their fee
             // bumps.
             let blocking = self.store.find_candidates(None, false).await?;
@@ -202,7 +207,7 @@ impl HotWallet {
                         .any(|it| blocking.contains(it))
             });
         }
-        transactions.retain(|it| wallet.origin(it).is_spend(restore.is_declared));
+        transactions.retain(|it| wallet.origin(it).is_spend(restore.lacks_requests()));
         let describe = |it: &Arc<Transaction>| {
             new_spend(wallet, it, wallet.progress(it.compute_txid(), it).height)
         };

@@ -5,9 +5,11 @@ use synod_api::wallet::{RestoreStep, RestoreStepKind as Kind, StepRequest, Token
 use synod_wallet_core::{
     NETWORK,
     bitcoin::{Address, OutPoint, Txid},
+    dates::utc,
     text::{counted, displayable},
     wallet::CoinView,
 };
+use synod_wallet_rules::restore::Cause;
 
 use crate::{request::lost_spend::LostSpend, store::PayoutRow};
 
@@ -31,9 +33,53 @@ pub(super) struct Wording<'a> {
 }
 
 impl Wording<'_> {
-    pub(super) fn addresses(&self) -> RestoreStep {
-        let detail = "Give an index above that of every address that was ever issued. Then import the labels of the addresses \
-             that this copy lacks, before an application reads events.";
+    pub(super) fn nothing_newer(&self, cause: Cause) -> StepRequest {
+        let condition = match cause {
+            Cause::Unsynced | Cause::Seed => {
+                "the seed words have issued no address and signed nothing anywhere else"
+            }
+            _ => {
+                "you have moved the wallet, and the original was not used after the copy and will not be"
+            }
+        };
+        when(
+            condition,
+            self.answer("nothing_newer", json!(true), "--nothing-newer"),
+        )
+    }
+
+    pub(super) fn used_elsewhere(&self) -> StepRequest {
+        let condition =
+            "another program of yours has made the spend, and these files are the wallet's newest";
+        when(
+            condition,
+            self.answer("keys_used_elsewhere", json!(true), "--keys-used-elsewhere"),
+        )
+    }
+
+    /// `last` is the time of the newest spend's block.
+    pub(super) fn dismiss_all(&self, count: usize, last: u64) -> StepRequest {
+        let date = utc(last + 1);
+        let spends = counted(count, "earlier transaction");
+        let condition = format!("no application will repeat what {spends} of these keys paid");
+        when(
+            &condition,
+            self.answer(
+                "dismiss_before",
+                json!(date),
+                &format!("--dismiss-before {date}"),
+            ),
+        )
+    }
+
+    pub(super) fn addresses(&self, last_paid: Option<u32>) -> RestoreStep {
+        let paid = last_paid.map_or_else(String::new, |index| {
+            format!(" The last that was paid has index {index}, and unpaid ones may lie above it.")
+        });
+        let detail = &format!(
+            "Give an index above that of every address that was ever issued.{paid} Then import the labels of the addresses that the \
+             wallet lacks, before an application reads events."
+        );
         let request = self.request("POST .../addresses", "address new --min-index INDEX");
         let request = with_body(request, json!({"min_index": "INDEX"}));
         step(Kind::Addresses, None, detail, vec![request])

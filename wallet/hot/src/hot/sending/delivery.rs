@@ -10,14 +10,12 @@ use synod_wallet_core::{
     bitcoin::{Transaction, Txid},
     wallet::{Obstacle, Wallet},
 };
+use synod_wallet_rules::decide::{self, Permit, Resend};
 
 use super::{attempts::Attempt, tracking::ConfirmedAt};
 use crate::{
     explorer::{Explorer, ExplorerError},
-    hot::{
-        HotError, HotWallet, LockedWallet, Paid, RecentWallet, Turn,
-        restore::{claims::held_by, holds::HELD_BACK},
-    },
+    hot::{HotError, HotWallet, LockedWallet, Paid, RecentWallet, Turn, restore::claims::held_by},
     request::delivery::{Refusal, Step, Undelivered},
     store::Ending,
 };
@@ -38,6 +36,7 @@ pub(in crate::hot) struct StoredPayment {
     pub(in crate::hot) paid: Paid,
     /// The result of [`is_unobstructed`] under the lock that stored it.
     pub(in crate::hot) is_unobstructed: bool,
+    pub(in crate::hot) permit: Permit<Resend>,
 }
 
 /// Returns whether a transaction can be submitted: it has no conflict, and the network has its ancestors.
@@ -51,9 +50,11 @@ fn undelivered_parent(wallet: &Wallet, transaction: &Transaction) -> Option<Txid
 }
 
 /// Which submission of a transaction is made.
-#[derive(Clone, Copy, PartialEq, Eq)]
 enum Submission {
-    First { is_unobstructed: bool },
+    First {
+        is_unobstructed: bool,
+        permit: Permit<Resend>,
+    },
     Repeated,
 }
 
@@ -97,8 +98,12 @@ impl Deliveries<'_> {
         let StoredPayment {
             mut paid,
             is_unobstructed,
+            permit,
         } = stored;
-        let first = Submission::First { is_unobstructed };
+        let first = Submission::First {
+            is_unobstructed,
+            permit,
+        };
         let Some(explorer) = explorer else {
             return Ok(paid);
         };
@@ -205,24 +210,36 @@ impl Deliveries<'_> {
     ) -> BoxFuture<'a, Result<Delivery, HotError>> {
         Box::pin(async move {
             let txid = transaction.compute_txid();
-            let obstructed = match submission {
+            let is_first = matches!(submission, Submission::First { .. });
+            let (is_unobstructed, decided) = match submission {
                 Submission::First {
-                    is_unobstructed: true,
-                } => None,
-                // The order was compared with the unexplained spends before it was signed.
-                Submission::First { .. } => self.withhold(explorer, transaction, None).await?,
-                Submission::Repeated => {
-                    let payer = self.hot.holding_spends(txid).await?.pop();
-                    match self.withhold(explorer, transaction, payer).await? {
-                        None => self.hold_back(transaction).await?,
-                        obstructed => obstructed,
-                    }
-                }
+                    is_unobstructed,
+                    permit,
+                } => (is_unobstructed, Ok(permit)),
+                Submission::Repeated => match self.hot.permits().resend(txid).await {
+                    Err(HotError::Refused(refusal)) => (false, Err(refusal)),
+                    permit => (false, Ok(permit?)),
+                },
             };
-            let is_first = submission != Submission::Repeated;
-            let delivery = match obstructed {
-                Some(delivery) => delivery,
-                None if !is_first && self.is_futile_claim(explorer, transaction).await? => {
+            let payer = match decided {
+                Err(decide::Refusal::MaybePaid(payer)) => Some(payer),
+                _ => None,
+            };
+            let obstructed = match is_unobstructed {
+                true => None,
+                false => self.withhold(explorer, transaction, payer).await?,
+            };
+            let delivery = match (obstructed, decided) {
+                (Some(delivery), _) => delivery,
+                // Like a blocked payment, one that is held back becomes unsent.
+                (None, Err(refusal)) => {
+                    self.requeue(&mut self.hot.lock_undelivered(txid).await?, transaction)
+                        .await?;
+                    Delivery::Deferred(refusal.to_string())
+                }
+                (None, Ok(_))
+                    if !is_first && self.is_futile_claim(explorer, transaction).await? =>
+                {
                     match self.foreign_conflict(explorer, transaction).await? {
                         None => Delivery::Deferred("the contract lacks its coins".to_owned()),
                         winner => {
@@ -231,7 +248,10 @@ impl Deliveries<'_> {
                         }
                     }
                 }
-                None => self.broadcast(explorer, transaction, is_first).await?,
+                (None, Ok(permit)) => {
+                    self.broadcast(permit, explorer, transaction, is_first)
+                        .await?
+                }
             };
             let reason = match &delivery {
                 Delivery::Deferred(reason) => reason.clone(),
@@ -246,18 +266,6 @@ impl Deliveries<'_> {
             self.hot.store.explain_unsent(txid, &reason).await?;
             Ok(delivery)
         })
-    }
-
-    /// Returns the result for a transaction of a copy that may have been abandoned since. Like a blocked one, it becomes unsent.
-    async fn hold_back(self, transaction: &Transaction) -> Result<Option<Delivery>, HotError> {
-        let txid = transaction.compute_txid();
-        if !Box::pin(self.hot.is_held_back(txid)).await? {
-            return Ok(None);
-        }
-        let mut locked = self.hot.lock_undelivered(txid).await?;
-        self.requeue(&mut locked, transaction).await?;
-        let reason = format!("{HELD_BACK}; see `synod-wallet reconcile`");
-        Ok(Some(Delivery::Deferred(reason)))
     }
 
     /// Returns the result for a transaction that cannot be submitted now.
@@ -305,6 +313,7 @@ impl Deliveries<'_> {
 
     async fn broadcast(
         self,
+        _permit: Permit<Resend>,
         explorer: &Explorer,
         transaction: &Transaction,
         is_first: bool,

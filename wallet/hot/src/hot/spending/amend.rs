@@ -68,7 +68,7 @@ impl HotWallet {
         request: &AmendRequest,
     ) -> Result<Order, HotError> {
         if request.amendment == Amendment::Bump {
-            self.check_not_held(request.txid).await?;
+            self.permits().resend(request.txid).await?;
         }
         let basis = self.basis(explorer, request).await?;
         let mut stored = Request::new(None, purpose(request, basis.fee_from_amount));

@@ -32,6 +32,7 @@ impl HotWallet {
     pub async fn draft_order(&self, order: &Order) -> Result<(Preview, PaymentRow), HotError> {
         let Ready {
             preview,
+            permit,
             mut locked,
             turn: _turn,
             ..
@@ -68,7 +69,7 @@ impl HotWallet {
             created_at: now.network,
             expires_at: Some(now.business + DRAFT_HOLD_SECONDS),
         };
-        let id = self.store_payment(&mut locked, &draft).await?;
+        let id = self.store_payment(&permit, &mut locked, &draft).await?;
         locked.reserved(&draft.coins);
         let row = self.store.find_payment(id).await?;
         let row = row.ok_or_else(|| HotError::NotFound(format!("payment {id}")))?;

@@ -6,6 +6,7 @@ use synod_wallet_core::{
     psbt::{Overrides, Review},
     wallet::{BuildError, Need, Payment, RawFunding, StakePlan, SurplusTerms, Wallet},
 };
+use synod_wallet_rules::decide::Intent;
 
 use super::amend::{AmendRequest, AmendmentBasis, build_amendment};
 use crate::{
@@ -14,22 +15,18 @@ use crate::{
         RecordOrder,
         operations::raw::build_raw,
         payouts::{Limits, build_batch, build_sweep},
+        restore::permits::Asked,
     },
     request::{Amendment, ParsedPayment, Purpose, Request},
     store::RequestKey,
 };
 
 /// A transaction to be built. An order holds no lock and no coins, so it can be built any number of times.
-#[expect(clippy::struct_excessive_bools, reason = "independent options")]
 pub struct Order {
     /// What the caller has asked for.
     pub request: Request,
-    /// Whether it is paid although an unexplained spend may have paid it.
-    pub ignores_restore: bool,
-    /// Whether its caller has repeated it after a restore, and no spend has matched it.
-    pub is_repetition: bool,
-    /// Whether it raises a fee that no caller has asked for, so that the limits of tokens apply.
-    pub is_automatic: bool,
+    /// What the caller says about it.
+    pub intent: Intent,
     /// Whether it fails with [`ChainFull`](crate::hot::HotError::ChainFull) before it is signed, if nodes would refuse it until
     /// the next block.
     pub can_wait: bool,
@@ -137,9 +134,7 @@ impl Order {
         );
         Self {
             request,
-            ignores_restore: false,
-            is_repetition: false,
-            is_automatic: false,
+            intent: Intent::Plain,
             can_wait: false,
             max_data_bytes: None,
             response_key: None,
@@ -191,9 +186,16 @@ impl Order {
         matches!(self.plan, Plan::Amendment(..) | Plan::Raw(..))
     }
 
-    /// Returns whether it is a payment whose recipients bear the fee.
-    pub(in crate::hot) fn fee_from_amount(&self) -> bool {
-        matches!(&self.plan, Plan::Payment(payment) if payment.funding.fee_from_amount)
+    /// Returns what is decided of it, for a transaction that is signed here or, if `is_psbt`, elsewhere.
+    pub(super) fn asked(&self, is_psbt: bool) -> Asked {
+        Asked {
+            request: Request {
+                is_psbt,
+                ..self.request.clone()
+            },
+            intent: self.intent,
+            fee_from_amount: matches!(&self.plan, Plan::Payment(payment) if payment.funding.fee_from_amount),
+        }
     }
 
     /// Returns the earlier attempts that its request does not lead to.

@@ -6,6 +6,7 @@ use synod_wallet_core::{
     bitcoin::{Transaction, Txid, consensus::serialize},
     psbt::{self, Overrides, Signer},
 };
+use synod_wallet_rules::decide::{Permit, Sign};
 
 use super::replay::batch_response;
 use crate::{
@@ -71,7 +72,8 @@ impl HotWallet {
         let Some(paid) = self.find_paid(request).await? else {
             return Ok(None);
         };
-        self.release_repeated(request).await?;
+        self.release_repeated(request, self.store.restore().await?)
+            .await?;
         let updated = async {
             if paid.unsent.is_none() {
                 return Ok(Some(paid.clone().look_up(Some(explorer)).await));
@@ -138,6 +140,7 @@ impl Ready<'_> {
     ) -> Result<Paid, HotError> {
         let Self {
             preview,
+            permit,
             wallet,
             locked,
             turn,
@@ -149,11 +152,14 @@ impl Ready<'_> {
             .store
             .link_child(transaction.compute_txid(), &shares)
             .await?;
-        let exposed = preview.has_exposed_attempt.then(|| preview.request.clone());
+        let exposed = preview
+            .has_exposed_attempt
+            .then(|| preview.asked.request.clone());
         let mut stored = wallet
             .store_signed(
+                permit,
                 locked,
-                preview.request,
+                preview.asked.request,
                 preview.response_key.as_ref(),
                 transaction,
             )
@@ -181,6 +187,7 @@ impl HotWallet {
     /// Stores a signed transaction as an unsent payment.
     pub(in crate::hot) async fn store_signed(
         &self,
+        permit: Permit<Sign>,
         mut locked: LockedWallet<'_>,
         request: Request,
         response_key: Option<&RequestKey>,
@@ -205,15 +212,15 @@ impl HotWallet {
             expires_at: None,
         };
         wallet.apply_unsent(transaction.clone());
-        let payment =
-            self.store_payment(&mut locked, &signed)
-                .await
-                .map_err(|error| match error {
-                    HotError::Store(error) if error.may_have_committed() => {
-                        HotError::MaybeStored(txid, error)
-                    }
-                    error => error,
-                })?;
+        let payment = self
+            .store_payment(&permit, &mut locked, &signed)
+            .await
+            .map_err(|error| match error {
+                HotError::Store(error) if error.may_have_committed() => {
+                    HotError::MaybeStored(txid, error)
+                }
+                error => error,
+            })?;
         locked.reserved(&signed.coins);
         let paid = Paid {
             payment,
@@ -228,12 +235,14 @@ impl HotWallet {
         Ok(StoredPayment {
             is_unobstructed: is_unobstructed(locked.wallet(), &paid.transaction),
             paid,
+            permit: permit.into(),
         })
     }
 
     /// Stores a payment, its coins and the change address in one transaction.
     pub(super) async fn store_payment(
         &self,
+        _permit: &Permit<Sign>,
         locked: &mut LockedWallet<'_>,
         payment: &NewPayment,
     ) -> Result<i64, HotError> {
@@ -263,8 +272,9 @@ impl HotWallet {
             return Ok(paid);
         }
         let locked = self.lock_around(&[&transaction]).await?;
+        let permit = self.permits().prebuilt(&request).await?;
         let paid = self
-            .store_signed(locked, request, None, transaction)
+            .store_signed(permit, locked, request, None, transaction)
             .await?;
         self.deliveries()
             .deliver_new(turn, Some(explorer), paid, deadline)

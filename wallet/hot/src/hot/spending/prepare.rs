@@ -6,16 +6,20 @@ use synod_wallet_core::{
     psbt::{self, ChainState, Context, Review},
     wallet::{Preconditions, check_data_size},
 };
+use synod_wallet_rules::{
+    batch_mark,
+    decide::{Intent, Permit, Sign},
+};
 
 use super::ancestors::has_full_chain;
 use crate::{
     explorer::Explorer,
     hot::{
-        HotError, HotWallet, LockedWallet, Order, Paid, PayoutError, Turn,
-        restore::{batch_mark, claims::check_unpaid},
+        HotError, HotWallet, LockedWallet, Order, Paid, Turn,
+        restore::permits::{Asked, Facts},
         sending::attempts::{Attempt, RequestOutcome, newest},
     },
-    request::{Request, lost_spend::LostSpend},
+    request::Request,
     store::RequestKey,
 };
 
@@ -26,8 +30,7 @@ pub struct Preview {
     pub review: Review,
     /// The later payments that are cancelled because they spend the change of the replaced one, parents before children.
     pub cancelled: Vec<Txid>,
-    pub(in crate::hot) request: Request,
-    pub(in crate::hot) is_automatic: bool,
+    pub(in crate::hot) asked: Asked,
     pub(super) response_key: Option<RequestKey>,
     /// The number of the rejected payment that this one retries.
     retried: Option<i64>,
@@ -52,6 +55,7 @@ pub enum Prepared<'w> {
 pub struct Ready<'w> {
     /// The transaction.
     pub preview: Preview,
+    pub(super) permit: Permit<Sign>,
     pub(super) wallet: &'w HotWallet,
     pub(super) locked: LockedWallet<'w>,
     pub(super) turn: Turn<'w>,
@@ -64,32 +68,31 @@ impl Ready<'_> {
     }
 }
 
-/// What can keep an unpaid request from being paid after a restore.
-struct Doubts {
-    /// The spends that may have paid it.
-    suspects: Vec<LostSpend>,
-    /// Why it has to wait even if none has.
-    refusal: Option<&'static str>,
-}
-
 /// What a request needs next.
 enum NextAttempt {
     /// Nothing, because it is paid.
     Paid(Box<Paid>),
     /// This transaction, which follows these earlier attempts.
-    Built(Box<Preview>, Vec<Attempt>),
+    Built(Box<Preview>, Vec<Attempt>, Permit<Sign>),
 }
 
 impl HotWallet {
     /// Builds and reviews an order without storing or signing anything.
     ///
     /// # Errors
-    /// When it cannot be built.
+    /// When it cannot be built, or is a payee file that would be refused.
     pub async fn preview_order(&self, order: &Order) -> Result<Preview, HotError> {
         let _turn = self.turn().await?;
+        let facts = match order.intent {
+            Intent::PayeeFile => Some(self.permits().facts(&order.asked(false), None).await?),
+            _ => None,
+        };
         let locked = self
             .lock_request(&order.request, &order.exposed_txids())
             .await?;
+        if let Some(mut facts) = facts {
+            facts.decide(locked.wallet(), None)?;
+        }
         self.build(&locked, order, &[]).await
     }
 
@@ -107,7 +110,7 @@ impl HotWallet {
 
     /// As [`Self::prepare`], for a transaction that is signed here or, if `is_psbt`, elsewhere.
     ///
-    /// Locks: takes the turn. `Doubts` are loaded without the state lock; after that it is held except during requests to
+    /// Locks: takes the turn. `Facts` are loaded without the state lock; after that it is held except during requests to
     /// the explorer. [`Ready`] keeps both, and a repeat releases both.
     pub(super) fn prepare_as<'w>(
         &'w self,
@@ -117,41 +120,49 @@ impl HotWallet {
     ) -> BoxFuture<'w, Result<Prepared<'w>, HotError>> {
         Box::pin(async move {
             let turn = self.turn().await?;
-            let doubts = Doubts {
-                suspects: self.suspects(order).await?,
-                refusal: Box::pin(self.restore_refusal(order, is_psbt, explorer)).await?,
-            };
-            let request = &Request {
-                is_psbt,
-                ..order.request.clone()
-            };
-            self.release_repeated(request).await?;
-            let mut locked = self
+            let (asked, exposed) = (order.asked(is_psbt), order.exposed_txids());
+            let (request, mut facts) = (
+                &asked.request,
+                self.permits().facts(&asked, explorer).await?,
+            );
+            self.release_repeated(request, facts.restore()).await?;
+            let locked = self
                 .lock_after_deliveries(&turn, explorer, order, request)
                 .await?;
-            let mut next = self.next_attempt(&locked, order, request, &doubts).await?;
+            let mut locked = self
+                .renew_facts(locked, &mut facts, (&asked, &exposed), explorer)
+                .await?;
+            let mut next = self
+                .next_attempt(&locked, order, request, &mut facts)
+                .await?;
             let mut is_chain_full = false;
-            if let (Some(explorer), NextAttempt::Built(preview, _)) = (explorer, &next)
+            if let (Some(explorer), NextAttempt::Built(preview, ..)) = (explorer, &next)
                 && let chains = order.chains_to_check(locked.wallet(), &preview.review)
                 && !chains.is_empty()
             {
                 drop(locked);
                 is_chain_full = has_full_chain(explorer, chains, preview.review.size_vb).await;
                 // A sync may have changed the wallet while it was unlocked.
-                locked = self.lock_request(request, &order.exposed_txids()).await?;
-                next = self.next_attempt(&locked, order, request, &doubts).await?;
+                locked = self.lock_request(request, &exposed).await?;
+                locked = self
+                    .renew_facts(locked, &mut facts, (&asked, &exposed), Some(explorer))
+                    .await?;
+                next = self
+                    .next_attempt(&locked, order, request, &mut facts)
+                    .await?;
             }
             match next {
                 NextAttempt::Paid(paid) => {
                     drop((locked, turn));
                     Ok(Prepared::Repeat(Box::new(paid.look_up(explorer).await)))
                 }
-                NextAttempt::Built(preview, earlier) => {
+                NextAttempt::Built(preview, earlier, permit) => {
                     let preview = self
                         .avoid_full_chain(&mut locked, order, *preview, &earlier, is_chain_full)
                         .await?;
                     Ok(Prepared::Ready(Box::new(Ready {
                         preview,
+                        permit,
                         wallet: self,
                         locked,
                         turn,
@@ -180,6 +191,24 @@ impl HotWallet {
         self.lock_request(request, &order.exposed_txids()).await
     }
 
+    /// Loads facts again that a sync has outdated while the wallet was unlocked.
+    ///
+    /// Locks: the caller has the turn. The state lock is released meanwhile.
+    async fn renew_facts<'w>(
+        &'w self,
+        mut locked: LockedWallet<'w>,
+        facts: &mut Facts,
+        (asked, exposed): (&Asked, &[Txid]),
+        explorer: Option<&Explorer>,
+    ) -> Result<LockedWallet<'w>, HotError> {
+        while !self.permits().are_current(facts, &locked).await? {
+            drop(locked);
+            *facts = self.permits().facts(asked, explorer).await?;
+            locked = self.lock_request(&asked.request, exposed).await?;
+        }
+        Ok(locked)
+    }
+
     /// Finds the payment of a request, or else builds its next attempt. Fails if it may have been paid elsewhere.
     ///
     /// Locks: none; the caller has the turn and the state lock.
@@ -188,24 +217,16 @@ impl HotWallet {
         locked: &LockedWallet<'_>,
         order: &Order,
         request: &Request,
-        doubts: &Doubts,
+        facts: &mut Facts,
     ) -> Result<NextAttempt, HotError> {
         let earlier = match self.find_earlier(locked.wallet(), request).await? {
             RequestOutcome::Paid(paid) => return Ok(NextAttempt::Paid(paid)),
             RequestOutcome::Unpaid(earlier) => earlier,
         };
         let built = self.build(locked, order, &earlier).await;
-        // Correctness: this precedes an error of the build, because a suspect may have spent the funds that are missing.
-        check_unpaid(
-            &doubts.suspects,
-            order,
-            locked.wallet(),
-            built.as_ref().ok(),
-        )?;
-        if let Some(reason) = doubts.refusal {
-            return Err(PayoutError::RestoreOpen(reason.to_owned()).into());
-        }
-        Ok(NextAttempt::Built(Box::new(built?), earlier))
+        let unsigned = built.as_ref().ok().map(|it| &it.review.psbt().unsigned_tx);
+        let permit = facts.decide(locked.wallet(), unsigned)?;
+        Ok(NextAttempt::Built(Box::new(built?), earlier, permit))
     }
 
     /// Builds a transaction again from confirmed coins, if it would exceed the nodes' limits on unconfirmed chains. If those
@@ -241,22 +262,26 @@ impl HotWallet {
     /// Locks the wallet again to sign what was shown; `None` when that has become invalid meanwhile.
     ///
     /// # Errors
-    /// When the database fails.
+    /// When it is refused by now, or the database fails.
     pub async fn resume(&self, preview: Preview) -> Result<Option<Ready<'_>>, HotError> {
-        let turn = self.turn().await?;
+        let (turn, asked) = (self.turn().await?, &preview.asked);
+        let mut facts = self.permits().facts(asked, None).await?;
+        let locked = self.lock_request(&asked.request, &preview.exposed).await?;
         let locked = self
-            .lock_request(&preview.request, &preview.exposed)
+            .renew_facts(locked, &mut facts, (asked, &preview.exposed), None)
             .await?;
         let RequestOutcome::Unpaid(earlier) =
-            self.find_earlier(locked.wallet(), &preview.request).await?
+            self.find_earlier(locked.wallet(), &asked.request).await?
         else {
             return Ok(None);
         };
         let (wallet, unsigned) = (locked.wallet(), &preview.review.psbt().unsigned_tx);
+        let permit = facts.decide(wallet, Some(unsigned))?;
         let is_valid = newest(&earlier).map(|row| row.id) == preview.retried
             && wallet.preconditions(unsigned, preview.instead_of) == preview.preconditions;
         Ok(is_valid.then_some(Ready {
             preview,
+            permit,
             wallet: self,
             locked,
             turn,
@@ -357,11 +382,10 @@ impl HotWallet {
             None => None,
         };
         Ok(Preview {
-            is_automatic: order.is_automatic,
+            asked: order.asked(order.request.is_psbt),
             payment_id,
             review,
             cancelled: instead_of.map_or_else(Vec::new, |txid| wallet.dependent_payments(txid)),
-            request: order.request.clone(),
             response_key: order.response_key.clone(),
             retried: newest(earlier).map(|payment| payment.id),
             has_exposed_attempt: !exposed.is_empty(),

@@ -16,11 +16,10 @@ use crate::{
 
 impl HotWallet {
     /// Reveals a new receiving address, in one commit with its label and its idempotency key. The first address
-    /// stands for the wallet's name, so it is skipped unless `may_be_first`. For an address that identifies a payer, call
-    /// [`Self::check_addresses_known`] first.
+    /// stands for the wallet's name, so it is skipped unless `may_be_first`.
     ///
     /// # Errors
-    /// When the database fails.
+    /// When a restore holds addresses back, or the database fails.
     pub async fn issue_address(
         &self,
         label: Option<&str>,
@@ -28,10 +27,11 @@ impl HotWallet {
         may_be_first: bool,
     ) -> Result<AddressBody, HotError> {
         let mut locked = self.lock_recent().await?;
-        let mut issued = self.reveal_address(&mut locked).await?;
+        let permit = self.permits().issue_address(&locked).await?;
+        let mut issued = self.reveal_address(&permit, &mut locked).await?;
         if issued.index == 0 && !may_be_first {
             self.store.mark_first_address_reserved().await?;
-            issued = self.reveal_address(&mut locked).await?;
+            issued = self.reveal_address(&permit, &mut locked).await?;
         }
         let address = issued.address.to_string();
         let body = AddressBody {

@@ -24,7 +24,8 @@ use synod_wallet_core::{
 };
 use tokio::{
     sync::{MutexGuard, oneshot},
-    time::timeout,
+    task::JoinSet,
+    time::{sleep, timeout},
 };
 
 pub use self::recent::RecentWallet;
@@ -172,6 +173,22 @@ impl<V: View> LockedWallet<'_, V> {
 pub(in crate::hot) struct Turn<'a> {
     _file: File,
     _guard: MutexGuard<'a, ()>,
+    _heartbeat: JoinSet<()>,
+}
+
+/// Shows the processes that wait for a lock file that its holder runs, as during a slow broadcast, until the result is dropped.
+fn heartbeat(path: PathBuf) -> JoinSet<()> {
+    let mut tasks = JoinSet::new();
+    tasks.spawn(async move {
+        loop {
+            sleep(lock::TIMEOUT / 4).await;
+            // Without it, they only give up earlier.
+            let _ = File::open(&path).and_then(|it| {
+                it.set_modified(it.metadata()?.modified()? + Duration::from_secs(1))
+            });
+        }
+    });
+    tasks
 }
 
 impl HotWallet {
@@ -262,6 +279,7 @@ impl HotWallet {
         Ok(Turn {
             _file: lock_file(&self.turn_path()).await?,
             _guard: guard,
+            _heartbeat: heartbeat(self.turn_path()),
         })
     }
 
@@ -271,9 +289,10 @@ impl HotWallet {
             return Ok(None);
         };
         let file = private::open_or_create(&self.turn_path()).map_err(HotError::Lock)?;
-        Ok(file.try_lock().is_ok().then_some(Turn {
+        Ok(file.try_lock().is_ok().then(|| Turn {
             _file: file,
             _guard: guard,
+            _heartbeat: heartbeat(self.turn_path()),
         }))
     }
 

@@ -106,15 +106,18 @@ impl HotWallet {
             let path = Store::path(directory, name);
             let lock_path = super::locks::lock_path(directory, name);
             let lock = lock_file(&lock_path).await?;
-            let is_new = !path.exists();
             let main = Store::open(&path, descriptors, birthday, clock).await?;
             let is_online = matches!(reported, Reported::Identity(_));
+            let known = main.networks().await?;
             let key = match &reported {
                 Reported::Identity(identity) => source.select(&main, Some(identity)).await?,
                 Reported::Plain => String::new(),
                 Reported::Nothing => source.select(&main, None).await?,
             };
-            let store = main.open_network(&path, &key, descriptors).await?;
+            let was_used = known.iter().any(|it| it.key == key);
+            let store = main
+                .open_network(&path, (&key, was_used), descriptors)
+                .await?;
             if let Reported::Identity(identity) = &reported
                 && identity.chain_id.is_some()
             {
@@ -124,8 +127,7 @@ impl HotWallet {
             let mut wallet = Self::with_store(name, descriptors, store, lock_path).await?;
             wallet.ticker = network.and_then(|it| it.identity.ticker?.parse().ok());
             // The wallet's files may have come from another machine, or from the cold wallet.
-            if is_new {
-                wallet.mark_recovered().await?;
+            if wallet.notice_new_database().await? {
                 wallet.raise_gap_limit().await?;
             }
             drop(lock);

@@ -10,9 +10,9 @@ async fn open(directory: &Path) -> Store {
 
 async fn is_copy(directory: &Path) -> bool {
     let store = open(directory).await;
-    let is_reconciling = store.restore().await.expect("read").is_reconciling;
+    let restore = store.restore().await.expect("read");
     store.close().await;
-    is_reconciling
+    restore.is_open()
 }
 
 fn copy(from: &Path, to: &Path, names: &[&str]) {
@@ -31,7 +31,8 @@ async fn files_that_are_put_back_are_a_copy() {
             assert!(!is_copy(live.path()).await);
             copy(live.path(), saved.path(), &BOTH);
             let store = open(live.path()).await;
-            store.save(None).await.expect("saved");
+            let change = store.execute("UPDATE payout_queue SET error = 'x'");
+            change.await.expect("run");
             store.close().await;
             assert!(!is_copy(live.path()).await);
             let target = if is_in_place { live.path() } else { new.path() };
@@ -49,9 +50,14 @@ async fn every_commit_that_changes_a_row_replaces_the_marker() {
     let unchanged = "UPDATE payout_queue SET error = 'x' WHERE false";
     store.execute(unchanged).await.expect("run");
     assert_eq!(marker(), before);
-    let changed = "UPDATE payout_queue SET error = 'x'";
-    store.execute(changed).await.expect("run");
-    assert_ne!(marker(), before);
+    for changed in [
+        "UPDATE payout_queue SET error = 'x'",
+        "INSERT INTO revoked_tokens VALUES ('a')",
+    ] {
+        let before = marker();
+        store.execute(changed).await.expect("run");
+        assert_ne!(marker(), before);
+    }
 }
 
 #[tokio::test]
@@ -82,4 +88,33 @@ async fn a_copy_that_is_put_back_again_begins_its_restore_again() {
         copy(saved.path(), live.path(), &BOTH[..1]);
         assert!(is_copy(live.path()).await);
     }
+}
+
+#[tokio::test]
+async fn a_copy_from_just_after_a_power_cut_is_noticed() {
+    let all = [BOTH[0], BOTH[1], "a.sqlite-mark.synced"];
+    for is_in_place in [true, false] {
+        let [live, saved, new] = [(); 3].map(|()| tempfile::tempdir().expect("a directory"));
+        assert!(!is_copy(live.path()).await);
+        fs::write(live.path().join(BOTH[1]), "").expect("written");
+        copy(live.path(), saved.path(), &all);
+        assert!(!is_copy(live.path()).await);
+        let target = if is_in_place { live.path() } else { new.path() };
+        copy(saved.path(), target, &all);
+        assert!(is_copy(target).await, "{is_in_place}");
+    }
+}
+
+#[tokio::test]
+async fn a_database_is_a_copy_beside_the_marker_of_a_new_one() {
+    let [live, saved] = [(); 2].map(|()| tempfile::tempdir().expect("a directory"));
+    let store = open(live.path()).await;
+    for _ in 0..9 {
+        store.save(None).await.expect("saved");
+    }
+    store.close().await;
+    fs::rename(live.path().join(BOTH[0]), saved.path().join(BOTH[0])).expect("moved");
+    assert!(!is_copy(live.path()).await);
+    copy(saved.path(), live.path(), &BOTH[..1]);
+    assert!(is_copy(live.path()).await);
 }

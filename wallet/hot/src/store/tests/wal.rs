@@ -45,20 +45,21 @@ async fn history(restart: Restart) -> Vec<Files> {
     let (directory, mut store) = store().await;
     let mut moments = Vec::new();
     for _ in 0..4 {
-        // File times advance with the ticks of the kernel's clock.
-        tokio::time::sleep(Duration::from_millis(11)).await;
         match restart {
             Restart::Reopening => {
                 store.close().await;
                 store = open(directory.path()).await.expect("opens");
             }
             Restart::FullWal => {
-                let fill = "PRAGMA wal_autocheckpoint = 1; UPDATE payout_queue SET error = NULL; \
-                     PRAGMA wal_autocheckpoint = 1000";
-                store.execute(CHANGE).await.expect("run");
+                let fill = "UPDATE payout_queue SET error = hex(randomblob(2200000))";
                 store.execute(fill).await.expect("run");
             }
-            Restart::OtherProcess => open(directory.path()).await.expect("opens").close().await,
+            Restart::OtherProcess => {
+                let mut other = open(directory.path()).await.expect("opens");
+                store.execute(CHANGE).await.expect("run");
+                std::mem::swap(&mut store, &mut other);
+                other.close().await;
+            }
         }
         store.execute(CHANGE).await.expect("run");
         moments.push(Files::of(directory.path()));
@@ -75,12 +76,14 @@ async fn is_refused(file: &Files, wal: &Files) -> bool {
 }
 
 #[tokio::test]
-async fn a_wal_opens_only_with_the_file_before_or_after_its_checkpoint() {
+async fn a_wal_opens_only_with_the_file_that_it_began_with_or_was_merged_into() {
     for restart in [Restart::Reopening, Restart::FullWal, Restart::OtherProcess] {
         let (moments, others) = (history(restart).await, history(restart).await);
         for (own, wal) in moments.iter().enumerate() {
             for (index, file) in moments.iter().enumerate() {
-                let belongs = [own, own + 1].contains(&index);
+                // Only a reopened wallet has merged its WAL without another change.
+                let belongs =
+                    index == own || (index == own + 1 && matches!(restart, Restart::Reopening));
                 let case = format!("{restart:?}: file {index}, WAL {own}");
                 assert_eq!(is_refused(file, wal).await, !belongs, "{case}");
             }
@@ -137,15 +140,70 @@ async fn a_file_that_has_gone_on_from_a_wal_is_refused_beside_it() {
 }
 
 #[tokio::test]
-async fn a_wal_that_began_without_a_stamp_gets_one_with_the_next_use() {
+async fn a_wal_that_another_program_has_merged_is_followed_by_a_stamped_one() {
     let (directory, store) = store().await;
     let older = Files::of(directory.path());
-    tokio::time::sleep(Duration::from_millis(11)).await;
-    // The order in which two processes can happen to run.
-    let race = "UPDATE payout_queue SET error = 'a'; PRAGMA wal_checkpoint; UPDATE payout_queue SET error = 'b'";
-    store.execute(race).await.expect("run");
-    store.revision().await.expect("read");
+    store.execute(CHANGE).await.expect("run");
+    let other = open(directory.path()).await.expect("opens");
+    let mut connection = other.connection().await.expect("open");
+    let merge = sqlx::query("PRAGMA wal_checkpoint").execute(&mut *connection);
+    merge.await.expect("merged");
+    store.execute(CHANGE).await.expect("run");
     let killed = Files::of(directory.path());
     assert!(is_refused(&older, &killed).await);
     assert!(!is_refused(&killed, &killed).await);
+}
+
+#[tokio::test]
+async fn a_wal_beside_no_file_or_an_empty_one_is_kept() {
+    let (directory, store) = store().await;
+    store.execute(CHANGE).await.expect("run");
+    let killed = Files::of(directory.path());
+    for is_missing in [true, false] {
+        let directory = killed.put();
+        let path = directory.path().join("a.sqlite");
+        let lost = if is_missing {
+            fs::remove_file(&path)
+        } else {
+            fs::write(&path, "")
+        };
+        lost.expect("lost");
+        assert!(matches!(
+            open(directory.path()).await,
+            Err(StoreError::ForeignWal(_))
+        ));
+        assert_eq!(Store::summary(&path).await.is_ok(), is_missing);
+        assert_eq!(
+            fs::read(directory.path().join("a.sqlite-wal")).expect("kept"),
+            killed.wal
+        );
+        assert_eq!(path.exists(), !is_missing);
+    }
+}
+
+#[tokio::test]
+async fn a_wal_beside_a_damaged_file_is_kept() {
+    let (directory, store) = store().await;
+    store.execute(CHANGE).await.expect("run");
+    let Files { database, wal } = Files::of(directory.path());
+    let length = database.len();
+    for (kept, padded) in [
+        (0, length),
+        (8192, length),
+        (length / 2, 0),
+        (length - 8192, 0),
+    ] {
+        let mut database = database[..kept].to_vec();
+        database.resize(kept.max(padded), 0);
+        let damaged = Files {
+            database,
+            wal: wal.clone(),
+        }
+        .put();
+        assert!(
+            matches!(open(damaged.path()).await, Err(StoreError::ForeignWal(_))),
+            "{kept}"
+        );
+        assert_eq!(Files::of(damaged.path()).wal, wal);
+    }
 }

@@ -112,17 +112,17 @@ pub type Approved = (ApprovedPsbt, Vec<String>);
 ///
 /// # Errors
 /// When a rule refuses, or there is a warning.
-pub fn approve_unattended(review: Review) -> Result<Approved, Failure> {
-    check_unattended(&review)?;
-    Ok((review.permit(Overrides::default())?, Vec::new()))
+pub fn approve_unattended(review: Review, overrides: Overrides) -> Result<Approved, Failure> {
+    check_unattended(&review, overrides)?;
+    Ok((review.permit(overrides)?, Vec::new()))
 }
 
 /// Refuses a review that violates a rule or has a warning.
 ///
 /// # Errors
 /// As [`approve_unattended`].
-pub fn check_unattended(review: &Review) -> Result<(), Failure> {
-    let refusals = review.refusals(Overrides::default());
+pub fn check_unattended(review: &Review, overrides: Overrides) -> Result<(), Failure> {
+    let refusals = review.refusals(overrides);
     if !refusals.is_empty() {
         return Err(PsbtError::Refused(refusals).into());
     }

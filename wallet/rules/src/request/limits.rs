@@ -3,7 +3,7 @@
 use synod_api::wallet::TokenLimits;
 
 /// Describes the limit that a cost exceeds.
-pub(crate) fn excess(limits: &TokenLimits, cost: u64, used: u64) -> Option<String> {
+pub fn excess(limits: &TokenLimits, cost: u64, used: u64) -> Option<String> {
     if let Some(limit) = limits.per_payment_sat.filter(|it| cost > it.to_sat()) {
         return Some(format!(
             "it exceeds its token's limit of {limit} per payment"
@@ -20,7 +20,7 @@ pub(crate) fn excess(limits: &TokenLimits, cost: u64, used: u64) -> Option<Strin
 /// Returns the time from which a payout that was recovered after a restore counts toward the daily limit.
 ///
 /// The restore has lost any approval. A payout that exceeds a limit even with the smallest fee must have had one, and does not count.
-pub(crate) fn counted_from(
+pub fn counted_from(
     limits: &TokenLimits,
     (amount_sat, has_fee): (u64, bool),
     block_time: Option<u64>,

@@ -1,57 +1,62 @@
-//! A spend whose request was lost in a restore. `store` records it, and `hot::restore` matches it to requests.
+//! A spend whose request was lost in a restore.
 
 use std::collections::HashMap;
 
 use synod_wallet_core::{
     bitcoin::{Address, Amount, ScriptBuf, Txid},
+    likeness::{Likeness, compare},
     references::References,
 };
 
 use super::{BatchRequest, Payee, Request};
 
 /// An output that a request wants; without an amount it is everything.
-pub(crate) type Wanted = (ScriptBuf, Option<Amount>);
+pub type Wanted = (ScriptBuf, Option<Amount>);
 
 /// A spend of the wallet's coins that no attempt from before the restore has made.
 #[derive(Debug, Clone)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
-pub(crate) struct LostSpend {
-    pub(crate) txid: Txid,
-    pub(crate) payment_id: Txid,
+pub struct LostSpend {
+    /// Its id.
+    pub txid: Txid,
+    /// The id of the first transaction of its payment.
+    pub payment_id: Txid,
     /// The amounts that each script gets. The output with the references is left out, so that they never prevent a hold.
-    pub(crate) outputs: HashMap<ScriptBuf, Vec<Amount>>,
-    pub(crate) references: References,
+    pub outputs: HashMap<ScriptBuf, Vec<Amount>>,
+    /// The references of its recipients.
+    pub references: References,
     /// The scripts that need not be a recipient's: change and data.
-    pub(crate) incidental: Vec<ScriptBuf>,
-    pub(crate) fee: Amount,
+    pub incidental: Vec<ScriptBuf>,
+    /// Its fee; 0 if that is unknown.
+    pub fee: Amount,
     /// Whether it has a conflict that can still vanish. It then holds requests, but cannot be claimed.
-    pub(crate) is_displaced: bool,
+    pub is_displaced: bool,
     /// Whether it creates or spends stake.
-    pub(crate) is_stake: bool,
+    pub is_stake: bool,
     /// Whether it is known to have paid payouts: by its mark, by the operator's word, or because it has a `batch`.
-    pub(crate) is_batch: bool,
+    pub is_batch: bool,
     /// Whether `outputs` has only those that no payout has claimed.
-    pub(crate) is_remainder: bool,
+    pub is_remainder: bool,
     /// The batch that it counts as, with its number: because it looks like a fee bump of it, or payouts have claimed it.
-    pub(crate) batch: Option<(i64, BatchRequest)>,
+    pub batch: Option<(i64, BatchRequest)>,
 }
 
 impl LostSpend {
     /// Returns its number once a payout has claimed it.
-    pub(crate) fn recovered_batch(&self) -> Option<i64> {
+    pub fn recovered_batch(&self) -> Option<i64> {
         let (number, batch) = self.batch.as_ref()?;
         batch.is_recovered.then_some(*number)
     }
 
     /// Returns whether it has the reference of each payee of a request, and none for the payees without one. Only then may
     /// the request claim it.
-    pub(crate) fn has_references_of(&self, request: &Request) -> bool {
+    pub fn has_references_of(&self, request: &Request) -> bool {
         let mut payees = request.purpose.payees().iter();
         payees.all(|(address, _)| self.references.get(address) == request.references.get(address))
     }
 
     /// Removes the outputs that payouts have claimed.
-    pub(crate) fn remove_claimed(&mut self, claims: Vec<Wanted>) {
+    pub fn remove_claimed(&mut self, claims: Vec<Wanted>) {
         for claim in claims {
             let is_reduced = self.count(&claim) == Some(0);
             if let Some(amounts) = self.outputs.get_mut(&claim.0)
@@ -65,7 +70,7 @@ impl LostSpend {
     }
 
     /// Returns its outputs without change and data, sorted.
-    pub(crate) fn recipients(&self) -> Vec<(&ScriptBuf, Amount)> {
+    pub fn recipients(&self) -> Vec<(&ScriptBuf, Amount)> {
         let paid = self
             .outputs
             .iter()
@@ -78,7 +83,7 @@ impl LostSpend {
     }
 
     /// If it can have paid a payout, returns how often it has that output; 0 if a fee bump has reduced it.
-    pub(crate) fn count(&self, wanted: &Wanted) -> Option<usize> {
+    pub fn count(&self, wanted: &Wanted) -> Option<usize> {
         let amounts = self.outputs.get(&wanted.0)?;
         let count = amounts.iter().filter(|it| Some(**it) == wanted.1).count();
         (count > 0
@@ -89,31 +94,25 @@ impl LostSpend {
     }
 
     /// If it pays these recipients and no others, returns how far the amounts are from those without a fee bump.
-    pub(crate) fn deviation(&self, wanted: &[Wanted], fee_from_amount: bool) -> Option<Amount> {
+    pub fn deviation(&self, wanted: &[Wanted], fee_from_amount: bool) -> Option<Amount> {
         let all = self
             .outputs
             .iter()
             .flat_map(|(script, amounts)| amounts.iter().map(move |it| (script, *it)));
         // A recipient can have one of the wallet's change addresses.
-        let (mut paid, rest): (Vec<_>, Vec<_>) = all.partition(|(script, _)| {
+        let (paid, rest): (Vec<_>, Vec<_>) = all.partition(|(script, _)| {
             !self.incidental.contains(script) || wanted.iter().any(|(to, _)| to == *script)
         });
-        if paid.len() != wanted.len() {
-            return None;
-        }
-        let mut wanted = Vec::from_iter(wanted);
-        paid.sort();
-        wanted.sort();
-        let shortfalls = paid
-            .iter()
-            .zip(wanted)
-            .map(|((script, value), (to, amount))| {
-                amount
-                    .unwrap_or(*value)
-                    .checked_sub(*value)
-                    .filter(|_| *script == to)
-            });
-        let shortfall = shortfalls.sum::<Option<Amount>>()?;
+        let shortfall = match compare(
+            wanted
+                .iter()
+                .map(|(to, amount)| (to, amount.map(Amount::to_sat))),
+            paid.iter().map(|(to, amount)| (*to, Some(amount.to_sat()))),
+        ) {
+            Likeness::Same => Amount::ZERO,
+            Likeness::Less(sat) => Amount::from_sat(sat),
+            Likeness::OtherAmounts | Likeness::Included | Likeness::Different => return None,
+        };
         let rest_of_fee = self.fee.checked_sub(shortfall)?;
         if fee_from_amount {
             // What is too little for change can cover the whole fee, and there may be no fee at all.
@@ -127,7 +126,7 @@ impl LostSpend {
 }
 
 /// Returns the outputs that some payees want.
-pub(crate) fn wanted(payees: &[Payee]) -> Vec<Wanted> {
+pub fn wanted(payees: &[Payee]) -> Vec<Wanted> {
     Vec::from_iter(payees.iter().filter_map(|(address, sat)| {
         let address = address.parse::<Address<_>>().ok()?.assume_checked();
         Some((address.script_pubkey(), sat.map(Amount::from_sat)))

@@ -5,7 +5,7 @@
 
 /// Why a batch does not confirm.
 #[derive(Debug, Clone, Copy)]
-pub(crate) enum Trouble {
+pub enum Trouble {
     /// All its attempts have ended.
     Failed,
     /// A caller has cancelled it, and so has yet to say which of its payouts are to be paid.
@@ -15,36 +15,44 @@ pub(crate) enum Trouble {
     /// It is not sent, because an unexplained spend may have paid it.
     Held,
     /// Its fee is too low, and the network lacks it.
-    Refused { has_dependent_payment: bool },
+    Refused {
+        /// Whether a direct payment spends its change.
+        has_dependent_payment: bool,
+    },
     /// Its fee is too low, and it is in the mempool, in a chain that ends with this.
     Stuck(Link),
 }
 
 /// A transaction in the unconfirmed chain that begins with the batch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Link {
+pub enum Link {
+    /// This batch, or a later one.
     Batch,
     /// It only pays for its ancestors.
     Child,
     /// A replacement takes the increase from its amount, whereas a child would spend what the wallet must keep.
     Sweep,
+    /// A direct payment.
     Payment,
 }
 
 /// One way to get a batch confirmed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Action {
+pub enum Action {
+    /// Make a new attempt.
     Retry,
     /// Abandon it, then retry.
     Rebuild,
+    /// Replace it with a higher fee.
     Bump,
     /// Replace the end of its chain.
     BumpLast,
+    /// Pay for its chain with a child.
     AddChild,
 }
 
 /// Returns the actions to be tried in order, until one succeeds. `retries` is the queue's `retry_failed`.
-pub(crate) fn actions(trouble: Trouble, retries: bool) -> &'static [Action] {
+pub fn actions(trouble: Trouble, retries: bool) -> &'static [Action] {
     match trouble {
         Trouble::Failed if retries => &[Action::Retry],
         Trouble::Failed | Trouble::Cancelled | Trouble::Undone | Trouble::Held => &[],

@@ -9,17 +9,19 @@ use super::Instruction;
 
 /// What is known about a transaction that the network lacks.
 #[derive(Debug)]
-pub(crate) struct Undelivered {
-    pub(crate) obstacle: Option<Obstacle>,
+pub struct Undelivered {
+    /// What keeps it from confirming.
+    pub obstacle: Option<Obstacle>,
     /// A parent that the network lacks too.
-    pub(crate) parent: Option<Txid>,
+    pub parent: Option<Txid>,
     /// An unexplained spend that may have paid the same request.
-    pub(crate) payer: Option<Txid>,
+    pub payer: Option<Txid>,
 }
 
 /// What is done with an undelivered transaction.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) enum Step<'a> {
+pub enum Step<'a> {
+    /// Send it.
     Submit,
     /// Keep it until this spend is claimed or dismissed.
     Hold(Txid),
@@ -32,7 +34,8 @@ pub(crate) enum Step<'a> {
 }
 
 impl Undelivered {
-    pub(crate) fn step(&self) -> Step<'_> {
+    /// Returns what is done with it.
+    pub fn step(&self) -> Step<'_> {
         match (&self.obstacle, self.payer, self.parent) {
             (Some(Obstacle::Conflict(winner)), ..) => Step::Exclude(Some(*winner)),
             (Some(Obstacle::StaleCoinbase(_)), ..) => Step::Exclude(None),
@@ -46,17 +49,20 @@ impl Undelivered {
 
 /// A node's refusal of a transaction.
 #[derive(Debug)]
-pub(crate) struct Refusal<'a> {
-    pub(crate) reason: &'a str,
-    pub(crate) is_first_submission: bool,
-    pub(crate) is_batch: bool,
+pub struct Refusal<'a> {
+    /// The node's reason.
+    pub reason: &'a str,
+    /// Whether no node can have it from an earlier submission.
+    pub is_first_submission: bool,
+    /// Whether it pays payouts.
+    pub is_batch: bool,
     /// Whether the wallet's chain has reached the transaction's lock time.
-    pub(crate) is_due: bool,
+    pub is_due: bool,
 }
 
 impl Refusal<'_> {
     /// Returns whether the transaction has failed, so that it is not sent again.
-    pub(crate) fn is_final(&self) -> bool {
+    pub fn is_final(&self) -> bool {
         let may_be_orphan =
             self.reason.contains("missingorspent") || self.reason.contains("missing-inputs");
         let is_node_behind = self.reason.contains("non-final") && self.is_due;
@@ -67,31 +73,35 @@ impl Refusal<'_> {
 
 /// What is known about a transaction that has lost to a conflict.
 #[derive(Debug)]
-pub(crate) struct Conflicted {
+pub struct Conflicted {
     /// Those of its payment or its payouts; empty if a retry has taken these over.
-    pub(crate) instructions: Vec<Instruction>,
-    pub(crate) was_accepted: bool,
+    pub instructions: Vec<Instruction>,
+    /// Whether a node has had it.
+    pub was_accepted: bool,
     /// Whether the network has it again.
-    pub(crate) is_back: bool,
+    pub is_back: bool,
     /// Whether a conflict is final or deep.
-    pub(crate) is_excluded: bool,
+    pub is_excluded: bool,
     /// Whether it has an obstacle, or a transaction that took its place can still confirm.
-    pub(crate) is_blocked: bool,
+    pub is_blocked: bool,
 }
 
 /// What is done with a conflicted transaction.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) enum Revival {
+pub enum Revival {
     /// Follow it like any other.
     Reinstate,
     /// Never send it again.
     End,
+    /// Examine it again after the next sync.
     Wait,
+    /// Send it again.
     Resend,
 }
 
 impl Conflicted {
-    pub(crate) fn revival(&self) -> Revival {
+    /// Returns what is done with it.
+    pub fn revival(&self) -> Revival {
         let is_wanted = !self.instructions.is_empty()
             && self.instructions.iter().all(|it| *it == Instruction::Pay);
         if self.is_back {

@@ -1,22 +1,22 @@
-//! What a caller has asked for, and the rules on requests (ADR 31). Nothing here reads the database, the network or a clock:
-//! `hot` loads the facts, calls a rule, and commits its result.
+//! What a caller has asked for, and the rules on requests (ADR 31).
 
-pub(crate) mod delivery;
-pub(crate) mod limits;
-pub(crate) mod lost_spend;
-pub(crate) mod owed;
+pub mod delivery;
+pub mod limits;
+pub mod lost_spend;
+pub mod owed;
 mod payment;
-pub(crate) mod retry;
-pub(crate) mod state;
+pub mod retry;
+pub mod state;
 #[cfg(test)]
 pub(crate) mod tests;
 
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use synod_api::wallet::{TokenLimits, TokenName};
+use synod_api::wallet::{Payout, PayoutState, TokenLimits, TokenName};
 use synod_wallet_core::{
     bitcoin::{FeeRate, Txid},
+    likeness::{Likeness, compare},
     references::References,
 };
 
@@ -24,7 +24,6 @@ pub use self::payment::ParsedPayment;
 
 /// Who makes a request. There is no default, so that no code path is unlimited by omission.
 #[derive(Debug, Clone)]
-#[non_exhaustive]
 pub enum Caller {
     /// The operator's token, the command line, or a task of the service.
     Operator,
@@ -115,12 +114,13 @@ pub enum Amendment {
 /// One attempt to pay some payouts.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BatchRequest {
-    pub(crate) payouts: Vec<i64>,
+    /// Their ids.
+    pub payouts: Vec<i64>,
     /// The numbers and txids of the earlier attempts, oldest first.
-    pub(crate) earlier: Vec<(i64, Txid)>,
+    pub earlier: Vec<(i64, Txid)>,
     /// Set if the transaction was found after a restore. `payouts` is then empty, since they are assigned one by one.
     #[serde(default)]
-    pub(crate) is_recovered: bool,
+    pub is_recovered: bool,
 }
 
 /// Whether a request may get another attempt.
@@ -169,7 +169,7 @@ pub struct Request {
 
 /// A key belongs to another request.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct KeyTaken;
+pub struct KeyTaken;
 
 impl Request {
     /// Creates a request without options.
@@ -200,7 +200,7 @@ impl Request {
     /// Finds this request among the stored ones with its key.
     ///
     /// The requests that the wallet signs share one scope of keys. A PSBT can reuse a key, but not for the same recipients.
-    pub(crate) fn find_among(&self, stored: Vec<Self>) -> Result<Option<Self>, KeyTaken> {
+    pub fn find_among(&self, stored: Vec<Self>) -> Result<Option<Self>, KeyTaken> {
         let (mut same, others): (Vec<_>, Vec<_>) = stored
             .into_iter()
             .partition(|it| it.purpose == self.purpose && it.references == self.references);
@@ -215,8 +215,42 @@ impl Request {
         Ok(same.pop())
     }
 
+    /// Returns whether it has the recipients and amounts of an earlier request, without being told apart by its references.
+    pub fn repeats(&self, earlier: &Self) -> bool {
+        self.purpose.pays_same(&earlier.purpose) && !self.differs_from(&earlier.references)
+    }
+
+    /// Returns whether each payee has a reference both in this request and in some others, and the two differ.
+    pub fn differs_from(&self, others: &References) -> bool {
+        self.purpose.payees().iter().all(|(address, _)| {
+            let references = self.references.get(address).zip(others.get(address));
+            references.is_some_and(|(own, other)| own != other)
+        })
+    }
+
+    /// Returns the payout of its first payee, if each payee has one. A payout with another reference does not count.
+    pub fn find_queued(&self, payouts: &[Payout]) -> Option<i64> {
+        let payouts = Vec::from_iter(payouts.iter().filter(|it| {
+            let references = self
+                .references
+                .get(&it.address)
+                .zip(it.reference.as_deref());
+            it.state != PayoutState::Cancelled
+                && references.is_none_or(|(own, other)| own.as_str() == other)
+        }));
+        let payees = self.purpose.payees().iter().map(|(to, sat)| (to, *sat));
+        let queued = payouts
+            .iter()
+            .map(|it| (&it.address, Some(it.amount_sat.to_sat())));
+        let first = queued
+            .clone()
+            .position(|it| Some(it) == payees.clone().next())?;
+        matches!(compare(payees, queued), Likeness::Same | Likeness::Included)
+            .then(|| payouts[first].id)
+    }
+
     /// Returns whether a repetition has the options of this stored request. An omitted fee rate or metadata matches any.
-    pub(crate) fn has_options_of(&self, repeated: &Self) -> bool {
+    pub fn has_options_of(&self, repeated: &Self) -> bool {
         self.fingerprint.is_none()
             || (self.fingerprint == repeated.fingerprint
                 && (repeated.metadata.is_empty() || self.metadata == repeated.metadata)
@@ -239,10 +273,8 @@ impl Purpose {
 
     /// Returns whether two payments or payouts have the same recipients and amounts, in any order.
     pub fn pays_same(&self, other: &Self) -> bool {
-        let [mut own, mut other] = [self, other].map(|it| Vec::from_iter(it.payees()));
-        own.sort_unstable();
-        other.sort_unstable();
-        !own.is_empty() && own == other
+        let [own, other] = [self, other].map(|it| it.payees().iter().map(|(to, sat)| (to, *sat)));
+        !self.payees().is_empty() && compare(own, other) == Likeness::Same
     }
 
     /// Returns whether it sends the whole balance, so that a higher fee is deducted from its amount.
@@ -256,11 +288,12 @@ impl Purpose {
     }
 
     /// Returns whether its transactions are built without an order, so that only their contents relate them.
-    pub(crate) fn is_prebuilt(&self) -> bool {
+    pub fn is_prebuilt(&self) -> bool {
         matches!(self, Self::Contract(_) | Self::Sweep(_) | Self::External)
     }
 
-    pub(crate) fn batch(&self) -> Option<&BatchRequest> {
+    /// Returns the attempt, if it is a batch.
+    pub fn batch(&self) -> Option<&BatchRequest> {
         match self {
             Self::Batch(batch) => Some(batch),
             _ => None,
@@ -268,7 +301,7 @@ impl Purpose {
     }
 
     /// Returns the transaction that it bumps, cancels or pays for, if it does so in the given way.
-    pub(crate) fn amended(&self, way: Amendment) -> Option<Txid> {
+    pub fn amended(&self, way: Amendment) -> Option<Txid> {
         match self {
             Self::Amendment {
                 amendment, txid, ..
@@ -278,17 +311,17 @@ impl Purpose {
     }
 
     /// Returns the transaction whose fee it bumps.
-    pub(crate) fn bumped(&self) -> Option<Txid> {
+    pub fn bumped(&self) -> Option<Txid> {
         self.amended(Amendment::Bump)
     }
 
     /// Returns the transaction that it bumps or cancels.
-    pub(crate) fn replaced(&self) -> Option<Txid> {
+    pub fn replaced(&self) -> Option<Txid> {
         self.bumped().or(self.amended(Amendment::Cancel))
     }
 
     /// Returns the transactions that it amends or retries.
-    pub(crate) fn named(&self) -> Vec<Txid> {
+    pub fn named(&self) -> Vec<Txid> {
         match self {
             Self::Amendment { txid, .. } => vec![*txid],
             Self::Batch(batch) => batch.earlier.iter().map(|(_, txid)| *txid).collect(),
@@ -297,7 +330,7 @@ impl Purpose {
     }
 
     /// Returns the earlier attempt of the same payment that it names.
-    pub(crate) fn continued(&self) -> Option<Txid> {
+    pub fn continued(&self) -> Option<Txid> {
         self.bumped()
             .or_else(|| Some(self.batch()?.earlier.first()?.1))
     }

@@ -13,34 +13,38 @@ const REFERENCE_VB: u64 = 60;
 
 /// Payouts that are alike, and are all queued or all in one batch.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct PayoutGroup {
+pub struct PayoutGroup {
     /// That of their batch, or `Queued`.
-    pub(crate) state: State,
-    pub(crate) instruction: Instruction,
-    pub(crate) awaits_approval: bool,
-    pub(crate) count: u64,
+    pub state: State,
+    /// What their owners want.
+    pub instruction: Instruction,
+    /// Whether they exceed the limits of their tokens.
+    pub awaits_approval: bool,
+    /// Their number.
+    pub count: u64,
     /// How many of them have a reference.
-    pub(crate) referenced: u64,
-    pub(crate) sum: Amount,
+    pub referenced: u64,
+    /// The sum of their amounts.
+    pub sum: Amount,
 }
 
 impl PayoutGroup {
     /// Returns whether the spendable coins have yet to pay them. A batch that has not failed has its coins already.
-    pub(crate) fn is_owed(&self) -> bool {
+    pub fn is_owed(&self) -> bool {
         self.instruction == Instruction::Pay
             && !self.awaits_approval
             && self.state <= State::Suspended
     }
 
     /// Returns whether their batch has failed, and they can be neither counted as paid nor refunded.
-    pub(crate) fn has_failed(&self) -> bool {
+    pub fn has_failed(&self) -> bool {
         self.state == State::Suspended || (self.state == State::Cancelled && self.is_owed())
     }
 }
 
 /// Returns the effective balance that pays what is owed, with the fees. A payout with a reference counts with a batch of its own,
 /// which it needs if its address repeats or the network relays little data.
-pub(crate) fn owed(groups: &[PayoutGroup], batch_size: u32, fee_rate: FeeRate) -> Amount {
+pub fn owed(groups: &[PayoutGroup], batch_size: u32, fee_rate: FeeRate) -> Amount {
     let costs = groups.iter().filter(|it| it.is_owed()).map(|it| {
         let batches = it.referenced + (it.count - it.referenced).div_ceil(batch_size.max(1).into());
         let size = it.count * OUTPUT_VB + it.referenced * REFERENCE_VB + batches * BATCH_VB;

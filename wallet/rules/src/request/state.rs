@@ -26,43 +26,50 @@ pub enum PaymentState {
 
 impl PaymentState {
     /// Returns whether the attempt has ended without being replaced.
-    pub(crate) fn is_given_up(self) -> bool {
+    pub fn is_given_up(self) -> bool {
         matches!(self, Self::Failed | Self::Released)
     }
 }
 
 /// The state of a request or of one attempt. A request has the greatest among its attempts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum State {
+pub enum State {
+    /// It has no attempt yet.
     Queued,
     /// It cannot confirm.
     Cancelled,
     /// It is not being sent, but can still confirm.
     Suspended,
+    /// Its PSBT awaits signatures.
     Draft,
+    /// It is signed, and the network lacks it.
     Unsent,
+    /// It is in the mempool.
     Pending,
+    /// It is in a block.
     Confirmed,
 }
 
 /// What the database and the chain say about one attempt.
 #[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct Facts {
+pub struct Facts {
     /// `None` if it was built elsewhere.
-    pub(crate) stored: Option<PaymentState>,
+    pub stored: Option<PaymentState>,
     /// `None` if it is unsigned, or has ended without touching the wallet's addresses.
-    pub(crate) location: Option<Location>,
+    pub location: Option<Location>,
     /// Whether the mempool has lost it and refuses it now.
-    pub(crate) is_refused: bool,
-    pub(crate) was_accepted: bool,
+    pub is_refused: bool,
+    /// Whether a node has had it.
+    pub was_accepted: bool,
     /// Whether it was rejected at once each time that it was built, so that no node has it.
-    pub(crate) is_rejected: bool,
+    pub is_rejected: bool,
     /// Whether it was found to have an irreversible conflict.
-    pub(crate) is_excluded: bool,
+    pub is_excluded: bool,
 }
 
 impl Facts {
-    pub(crate) fn state(self) -> State {
+    /// Returns the state of the attempt.
+    pub fn state(self) -> State {
         match self.location {
             Some(Location::Block(_)) => State::Confirmed,
             Some(Location::Mempool) if !self.is_refused => State::Pending,
@@ -74,7 +81,7 @@ impl Facts {
     }
 
     /// Returns its state in the list of payments, which says how an attempt has ended.
-    pub(crate) fn listed_state(self, has_successor: bool, has_error: bool) -> WalletPaymentState {
+    pub fn listed_state(self, has_successor: bool, has_error: bool) -> WalletPaymentState {
         use WalletPaymentState as Listed;
         match (self.state(), self.stored) {
             (State::Confirmed, _) => Listed::Confirmed,
@@ -91,7 +98,7 @@ impl Facts {
 }
 
 /// Returns the state of a request; it `may_be_paid` if a transaction other than its attempts may have paid a recipient.
-pub(crate) fn state(
+pub fn state(
     request: &Request,
     attempts: impl IntoIterator<Item = Facts>,
     may_be_paid: bool,
@@ -109,7 +116,7 @@ pub(crate) fn state(
 
 impl State {
     /// Returns what withdrawals and payouts call it. No withdrawal is queued.
-    pub(crate) fn names(self) -> (WithdrawalState, PayoutState) {
+    pub fn names(self) -> (WithdrawalState, PayoutState) {
         match self {
             Self::Queued => (WithdrawalState::Suspended, PayoutState::Queued),
             Self::Cancelled => (WithdrawalState::Cancelled, PayoutState::Cancelled),

@@ -9,13 +9,14 @@ use synod_wallet_core::{
 use super::{Purpose, Request};
 
 /// A payment whose input has been parsed. This needs neither the wallet nor the network, so a repeated request is recognized
-/// before a sync. [`Order::of_payment`](crate::hot::Order::of_payment) adds the fee rate.
+/// before a sync. Its order adds the fee rate.
 #[derive(Debug, Clone)]
 #[non_exhaustive]
 pub struct ParsedPayment {
     /// What is stored, and compared when its key is used again.
     pub request: Request,
-    pub(crate) recipients: Vec<Recipient>,
+    /// Whom it pays.
+    pub recipients: Vec<Recipient>,
     /// Which coins pay, and who bears the fee.
     pub funding: Funding,
 }

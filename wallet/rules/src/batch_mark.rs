@@ -7,7 +7,7 @@ use synod_wallet_core::bitcoin::{Sequence, Transaction};
 const MARK: Sequence = Sequence(0xffff_baff);
 
 /// Marks the inputs whose sequence number has no other purpose.
-pub(in crate::hot) fn mark(batch: &mut Transaction) {
+pub fn mark(batch: &mut Transaction) {
     for input in &mut batch.input {
         if input.sequence == Sequence::ENABLE_RBF_NO_LOCKTIME {
             input.sequence = MARK;
@@ -15,7 +15,8 @@ pub(in crate::hot) fn mark(batch: &mut Transaction) {
     }
 }
 
-pub(in crate::hot) fn is_marked(transaction: &Transaction) -> bool {
+/// Returns whether a transaction has the mark.
+pub fn is_marked(transaction: &Transaction) -> bool {
     let mut inputs = transaction.input.iter();
     inputs.any(|it| it.sequence.0 >> 8 == MARK.0 >> 8)
 }

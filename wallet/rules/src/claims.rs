@@ -2,20 +2,24 @@
 
 use synod_wallet_core::bitcoin::Txid;
 
-use super::matching::{match_payment, match_payout, suspect};
-use crate::request::{
-    Purpose,
-    lost_spend::{LostSpend, Wanted, wanted},
+use crate::{
+    matching::{match_payment, match_payout, suspect},
+    request::{
+        Purpose,
+        lost_spend::{LostSpend, Wanted, wanted},
+    },
 };
 
 /// What the wallet has stored about a spend, or about the payment that the spend continues.
 #[derive(Debug, Clone, Copy)]
-pub(crate) enum Record {
+pub enum Record {
+    /// No request.
     Nothing,
     /// A sweep that a reconciliation has inferred from the recipient. A payment or payout can still claim the spend.
     PresumedSweep,
     /// A request other than a batch.
     Request,
+    /// A batch.
     Batch {
         /// Whether this copy of the wallet has built the spend.
         is_built_here: bool,
@@ -27,7 +31,7 @@ pub(crate) enum Record {
 impl Record {
     /// Returns whether a request may be missing for the spend. With `since_backup` that includes every batch that another copy
     /// has built, because payouts of other batches can still claim its outputs.
-    pub(crate) fn is_lost(self, since_backup: bool) -> bool {
+    pub fn is_lost(self, since_backup: bool) -> bool {
         match self {
             Self::Nothing | Self::PresumedSweep => true,
             Self::Request => false,
@@ -43,7 +47,7 @@ impl Record {
 }
 
 /// Returns a spend that may have paid a request. `outputs` are those of its transaction without change, if that was built.
-pub(crate) fn find_payer(
+pub fn find_payer(
     spends: &[LostSpend],
     purpose: &Purpose,
     outputs: &[Wanted],
@@ -63,7 +67,7 @@ pub(crate) fn find_payer(
 
 /// Returns the spend that a payout claims. `taken` has a txid for each output that an equal payout has claimed, and `attempt`
 /// is the number of the payout's failed batch.
-pub(crate) fn claim<'s>(
+pub fn claim<'s>(
     spends: &'s [LostSpend],
     output: &Wanted,
     taken: &[Txid],
@@ -81,7 +85,7 @@ pub(crate) fn claim<'s>(
 }
 
 #[cfg(test)]
-mod tests {
+pub(crate) mod tests {
     use std::collections::HashMap;
 
     use synod_wallet_core::{
@@ -91,12 +95,12 @@ mod tests {
 
     use super::*;
     use crate::{
-        hot::restore::matching::is_contested,
+        matching::is_contested,
         request::{BatchRequest, Payee, tests::txid},
     };
 
     /// Reads recipients with their amounts, such as "a50 b60".
-    fn payees(text: &str) -> Vec<Payee> {
+    pub(crate) fn payees(text: &str) -> Vec<Payee> {
         Vec::from_iter(text.split_whitespace().map(|word| {
             let (name, sat) = word.split_at(1);
             let address = Address::p2wsh(Script::from_bytes(name.as_bytes()), NETWORK);
@@ -105,7 +109,7 @@ mod tests {
     }
 
     /// Reads spends, such as "a50 z1,!b60": `z` is change, `s` stake, and `!` a conflict. Each has a fee of 5, and its index as its txid.
-    fn spends(text: &str) -> Vec<LostSpend> {
+    pub(crate) fn spends(text: &str) -> Vec<LostSpend> {
         Vec::from_iter((0..).zip(text.split(',')).map(|(index, text)| {
             let mut outputs = HashMap::<_, Vec<_>>::new();
             for (script, amount) in wanted(&payees(text.trim_start_matches('!'))) {
