@@ -32,10 +32,20 @@ pub(crate) type Row = (u64, PaymentText);
 #[derive(Debug, Clone, Args)]
 pub(crate) struct ColumnArgs {
     /// The payee file's column of addresses, by its title or its number from 1
-    #[arg(long, value_name = "COLUMN", requires = "payees")]
+    #[arg(
+        long,
+        value_name = "COLUMN",
+        requires = "payees",
+        hide_short_help = true
+    )]
     address_column: Option<String>,
     /// The payee file's column of amounts, by its title or its number from 1
-    #[arg(long, value_name = "COLUMN", requires = "payees")]
+    #[arg(
+        long,
+        value_name = "COLUMN",
+        requires = "payees",
+        hide_short_help = true
+    )]
     amount_column: Option<String>,
     /// Publish this column of the payee file as the recipients' references
     #[arg(long, value_name = "TITLE", requires = "payees")]
