@@ -55,6 +55,7 @@ fn the_wallet_depends_on_no_ledger_crate() {
         "synod-wallet-core",
         "synod-wallet-hot",
         "synod-wallet-offline",
+        "synod-wallet-rules",
         "synod-wallet-service",
         "synod-webhooks",
     ];

@@ -48,7 +48,9 @@ fn a_restored_wallet_has_its_keys_indexes_labels_frozen_coins_contracts_and_requ
     fs::remove_dir_all(program.path("wallets")).expect("removed");
     assert_eq!(program.ok(&["restore", "shop.backup"])["name"], "shop");
     assert_eq!(program.ok(&["utxo", "list"]), coins);
-    assert_eq!(program.ok(&["address", "new"])["index"], last + 1);
+    assert_eq!(program.fails(&["address", "new"], 5), "addresses-restored");
+    let next = program.ok(&["address", "new", "--min-index", "0"]);
+    assert_eq!(next["index"], last + 1);
     let repeated = program.ok(&send);
     assert_eq!(
         (&repeated["txid"], &repeated["is_repeat"]),

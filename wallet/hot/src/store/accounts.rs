@@ -152,12 +152,12 @@ impl AccountStore<'_> {
 
     /// Opens entries, in one commit with the marks that caused that.
     pub(crate) async fn open(self, found: &Discovery) -> Result<(), StoreError> {
-        const OPEN: &str = "INSERT INTO account_entries (kind, id) VALUES (?, ?) ON CONFLICT DO UPDATE SET is_open = 1";
+        const OPEN: &str = "INSERT INTO account_entries (kind, id) VALUES (?, ?) ON CONFLICT DO UPDATE SET is_open = 1 WHERE NOT is_open";
         const MARK: &str = "REPLACE INTO account_transactions (txid, stage, involvement) VALUES (?, ?, ?); \
              UPDATE account_entries SET is_open = 1 WHERE txid = ?";
-        const FINISH: &str = "UPDATE account_progress SET payment = max(payment, ?); \
+        const FINISH: &str = "UPDATE account_progress SET payment = ?1 WHERE payment < ?1; \
              UPDATE account_entries INDEXED BY revivable_withdrawals SET is_open = 1 \
-             WHERE ? AND kind = 'withdrawal' AND state = 'cancelled' AND NOT is_refused";
+             WHERE ?2 AND kind = 'withdrawal' AND state = 'cancelled' AND NOT is_refused";
         self.0
             .write_unversioned(async |connection| {
                 for (kind, id) in &found.entries {

@@ -163,7 +163,8 @@ impl Store {
     }
 
     pub(crate) async fn mark_moved(&self) -> Result<(), StoreError> {
-        self.execute("UPDATE restored_copy SET is_moved = 1").await
+        self.execute("UPDATE restored_copy SET is_moved = 1 WHERE NOT is_moved")
+            .await
     }
 
     /// Records a confirmation, if a restore is open.
