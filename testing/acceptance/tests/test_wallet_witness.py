@@ -18,7 +18,8 @@ class Clerk(Person):
         super().__init__(folder, Services(network.endpoints))
 
     def refusal(self, *arguments):
-        done = subprocess.run([program("synod-wallet"), *arguments, "--json"], env=self.environment, cwd=self.folder, capture_output=True, text=True, timeout=PATIENCE_S)
+        command = [program("synod-wallet"), *arguments, "--json"]
+        done = subprocess.run(command, env=self.environment, cwd=self.folder, capture_output=True, text=True, timeout=PATIENCE_S)
         return json.loads(done.stdout)["error"]["code"]
 
     def recover(self, words, *options):
@@ -61,6 +62,10 @@ def elsewhere(shop):
     clerk = Clerk(shop.folder / "elsewhere", shop.network)
     clerk.recover(shop.words)
     return clerk
+
+
+def on(network):
+    return f"--explorer={network.endpoints['explorer']['api']}"
 
 
 def listing(shop):
@@ -111,7 +116,7 @@ def test_a_test_network_cannot_declare_a_stale_wallet_the_newest(shop, other_net
     shop.wallet.balance()
     elsewhere(shop).hot("send", SOMEBODY, "10000sat", "--yes")
     assert listing(shop)["restored"]
-    assert beside(shop).refusal("reconcile", "--nothing-newer", f"--explorer={other_network.endpoints['explorer']['api']}") == "not-newest"
+    assert beside(shop).refusal("reconcile", "--nothing-newer", on(other_network)) == "not-newest"
 
 
 def test_a_copy_that_lacks_a_spend_to_its_own_change_is_not_the_newest(shop):
@@ -168,7 +173,8 @@ def test_what_the_wallet_has_signed_or_received_is_no_alarm(shop, network):
         shop.wallet.balance()
         network.reorg(1)
 
-    for case in bumped_elsewhere, signed_over_rest, signed_by_the_command_line, paid_to_a_change_address, paid_by_the_command_line, reorganized:
+    signed = bumped_elsewhere, signed_over_rest, signed_by_the_command_line
+    for case in *signed, paid_to_a_change_address, paid_by_the_command_line, reorganized:
         case()
         assert not listing(shop)["restored"], case.__name__
 
@@ -190,7 +196,7 @@ def test_a_double_spend_and_a_revert_are_no_alarm(tmp_path):
 def test_seed_words_open_a_restore_on_the_network_that_has_their_history(shop, other_network, evidence):
     if evidence == "spend":
         shop.post("/payments", "invoice")
-    clerk, real = Clerk(shop.folder / "new", other_network), f"--explorer={shop.network.endpoints['explorer']['api']}"
+    clerk, real = Clerk(shop.folder / "new", other_network), on(shop.network)
     clerk.recover(shop.words)
     assert not clerk.json("reconcile")["restored"]
     assert clerk.refusal("address", "new", real) == "addresses-restored"
@@ -223,7 +229,7 @@ def test_seed_words_get_one_line_for_all_old_spends(shop, network):
 
 
 def test_a_lost_database_of_a_further_network_opens_a_restore(network, other_network, tmp_path):
-    clerk, real = Clerk(tmp_path, other_network), f"--explorer={network.endpoints['explorer']['api']}"
+    clerk, real = Clerk(tmp_path, other_network), on(network)
     clerk.hot("create", "shop")
     other_network.faucet(clerk.json("address", "new")["address"], 100_000)
     clerk.hot("sync")
@@ -298,7 +304,8 @@ def test_the_wal_of_a_missing_database_is_kept(shop):
 def test_the_same_rent_is_signed_again_with_an_override_or_a_new_reference(shop, network):
     def draft(month, **fields):
         network.mine()
-        return shop.wallet.call("POST", "/psbts", {"recipients": [{"address": shop.payee, "amount_sat": 50_000 + len(fields)} | fields]}, month)
+        recipient = {"address": shop.payee, "amount_sat": 50_000 + len(fields)} | fields
+        return shop.wallet.call("POST", "/psbts", {"recipients": [recipient]}, month)
 
     shop.broadcast(draft("january"))
     body = {"psbt": draft("february")["psbt"]}

@@ -30,7 +30,7 @@ impl HotWallet {
             let (keys, _) = self.store.key_use(self.custody).await?;
             match cause(Sighting::Spend, self.store.restore().await?, keys) {
                 Some(cause) if !self.store.knows_spend(&[txid]).await? => {
-                    self.store.begin_restore(cause).await?
+                    self.store.begin_restore(cause).await?;
                 }
                 _ => self.store.set_missed_spend(None).await?,
             }
