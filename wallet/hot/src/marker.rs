@@ -5,7 +5,7 @@
 //!
 //! Correctness: every marker is true by itself and is written through its own descriptor, so neither a crash nor a concurrent
 //! writer leaves a false one. It is not synced: a power cut leaves an earlier marker or a torn one. The *spare* marker
-//! `FILE-mark.synced` stands in for that. It is synced, and replaced only when its subject is opened.
+//! `FILE-mark.synced` is read instead of a torn one. It is synced, and replaced only when its subject is opened.
 
 #[cfg(test)]
 mod tests;

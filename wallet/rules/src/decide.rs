@@ -25,14 +25,14 @@ pub struct Permit<A>(PhantomData<A>);
 
 /// The facts of one action.
 pub trait Action {
-    /// Returns what speaks against it.
+    /// Returns why it is refused, if it is.
     fn refusal(&self, restore: Restore) -> Option<Refusal>;
 }
 
 /// Decides an action.
 ///
 /// # Errors
-/// With what speaks against it.
+/// When a rule refuses it.
 pub fn decide<A: Action>(action: &A, restore: Restore) -> Result<Permit<A>, Refusal> {
     action.refusal(restore).map_or(Ok(Permit(PhantomData)), Err)
 }

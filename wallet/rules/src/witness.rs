@@ -25,7 +25,7 @@ pub enum Marking {
 }
 
 impl Marking {
-    /// Lets the spare marker, which is synced, speak for a torn one.
+    /// Lets the spare marker, which is synced, decide in place of a torn one.
     #[must_use]
     pub fn or_spare(self, spare: Self) -> Self {
         match (self, spare) {

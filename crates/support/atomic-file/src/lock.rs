@@ -1,7 +1,7 @@
 //! Waits for file locks that other processes hold, with a timeout. A lock is never taken from its holder, which may continue.
 //!
 //! The system's wait has no timeout and cannot be cancelled, so one thread for each contended file does the waiting. The process
-//! does not wait for that thread at its exit. Once a holder has used up [`TIMEOUT`], all requests fail at once until it lets go.
+//! does not wait for that thread at its exit. Once a holder has used up [`TIMEOUT`], all requests fail at once until it releases the lock.
 
 use std::collections::VecDeque;
 use std::collections::btree_map::{BTreeMap, Entry};

@@ -86,8 +86,8 @@ impl Store {
         )
     }
 
-    /// Opens a network's database through the main one, which is at `path`. The caller holds the wallet's lock, and says whether the
-    /// network `was_used` before.
+    /// Opens a network's database through the main one, which is at `path`. The caller holds the wallet's lock. `was_used` is true
+    /// if the main database has listed the network before.
     pub(crate) async fn open_network(
         &self,
         path: &Path,

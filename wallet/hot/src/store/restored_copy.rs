@@ -59,7 +59,7 @@ pub(crate) struct LaterEntry {
 impl Store {
     /// Begins a restore, also if one is open.
     ///
-    /// Correctness: what is shared is held back first, so that a crash in between leaves no token valid. A marker speaks only for its
+    /// Correctness: what is shared is held back first, so that a crash in between leaves no token valid. A marker affects only its
     /// own database: otherwise a test network's database that is opened a month after a move would stop the shop.
     pub(crate) async fn begin_restore(&self, cause: Cause) -> Result<(), StoreError> {
         let (origin, shared) = match cause {

@@ -1,4 +1,4 @@
-//! What speaks against an action, with its message and its code.
+//! The reasons for which an action is refused, with their messages and codes.
 
 use synod_wallet_core::{ErrorKind, bitcoin::Txid, psbt::Finding};
 

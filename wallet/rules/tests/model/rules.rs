@@ -1,4 +1,4 @@
-//! The calls of the real rules. A rule is removed by hiding the facts that it judges.
+//! The calls of the real rules. A rule is removed by hiding the facts that it checks.
 
 use std::collections::HashMap;
 

@@ -206,7 +206,7 @@ impl Writer {
         Ok(hashes.into_iter().collect())
     }
 
-    /// Begins a writing transaction. It may first wait for open reads, so whoever waits for the writer should hold none.
+    /// Begins a writing transaction. It may first wait for open reads, so a task that waits for the writer must hold none.
     ///
     /// # Errors
     /// The database failed.

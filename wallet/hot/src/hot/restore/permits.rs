@@ -1,4 +1,4 @@
-//! Loads the facts of each action that needs a permit, and has [`decide`] judge them (ADR 55).
+//! Loads the facts of each action that needs a permit, and passes them to [`decide`] (ADR 55).
 
 use futures_util::future::BoxFuture;
 use synod_api::wallet::TokenName;
