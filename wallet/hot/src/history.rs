@@ -5,7 +5,10 @@ pub mod csv;
 pub(crate) mod labels;
 pub mod statement;
 
-use std::{collections::HashMap, ops::RangeInclusive};
+use std::{
+    collections::{BTreeMap, HashMap, HashSet},
+    ops::RangeInclusive,
+};
 
 use clap::ValueEnum;
 use serde::Deserialize;
@@ -15,6 +18,30 @@ use utoipa::ToSchema;
 
 /// The references of some transactions' recipients. A transaction without any has no entry.
 pub type HistoryReferences = HashMap<Txid, Vec<OutputReference>>;
+
+/// What the books say about some transactions.
+pub type Bookings = HashMap<Txid, Booking>;
+
+/// What the books say about a transaction beyond its amounts.
+#[derive(Debug, Clone, Default)]
+pub struct Booking {
+    /// Its fee, if the wallet has paid it.
+    pub(crate) fee_sat: Option<u64>,
+    /// Its own label.
+    pub(crate) label: Option<String>,
+    /// The labels of its deposits or recipients, by output.
+    pub(crate) outputs: BTreeMap<u32, String>,
+}
+
+impl Booking {
+    /// Returns its own label, else a line for each label of its outputs.
+    pub(crate) fn description(&self) -> Option<String> {
+        let mut seen = HashSet::new();
+        let lines = self.outputs.values().filter(|it| seen.insert(*it));
+        let lines = Vec::from_iter(lines.map(String::as_str)).join("\n");
+        self.label.clone().or((!lines.is_empty()).then_some(lines))
+    }
+}
 
 /// Which transactions come first.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, ValueEnum, Deserialize, ToSchema)]

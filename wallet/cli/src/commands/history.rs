@@ -22,7 +22,7 @@ use synod_wallet_core::{
     wallet::{HistoryEntry, TransactionState},
 };
 use synod_wallet_hot::{
-    history::{HistoryReferences, Order, Selection, csv, parse_date},
+    history::{Bookings, HistoryReferences, Order, Selection, csv, parse_date},
     hot::{ExportFormat, HotError, HotWallet, Labels, RecentWallet},
     responses::{history_entry, with_fields},
 };
@@ -148,7 +148,12 @@ pub(crate) async fn run(hot: &HotSession, args: &HistoryArgs) -> Result<Output, 
             .map_err(failure)?;
         payments.extend(described.into_iter().map(|it| (to_txid(it.txid), it)));
     }
+    let mut bookings = Bookings::new();
+    if by_recipient || is_csv {
+        bookings = wallet.bookings(&entries, explorer).await.map_err(failure)?;
+    }
     let listing = Listing {
+        bookings,
         entries: &entries,
         payments,
         labels,
@@ -182,6 +187,8 @@ struct Listing<'a> {
     entries: &'a [HistoryEntry],
     /// Empty if the format shows no recipients.
     payments: HashMap<Txid, FullWalletPayment>,
+    /// Empty if the format shows no fees.
+    bookings: Bookings,
     labels: Labels,
     final_height: Option<u32>,
     references: Option<Marking>,
@@ -190,7 +197,11 @@ struct Listing<'a> {
 impl Listing<'_> {
     fn by_recipient(&self, wallet: &RecentWallet, as_csv: bool) -> String {
         let rows = self.entries.iter().filter_map(|entry| {
-            Some(wallet.statement_rows(entry, self.payments.get(&entry.txid)?))
+            let (payment, booking) = (
+                self.payments.get(&entry.txid)?,
+                self.bookings.get(&entry.txid)?,
+            );
+            Some(wallet.statement_rows(entry, payment, booking))
         });
         let rows = Vec::from_iter(rows.flatten());
         if as_csv {
@@ -210,7 +221,7 @@ impl Listing<'_> {
             HistoryReferences::from_iter(payments.map(|(txid, it)| (*txid, it.references.clone())));
         if as_csv {
             let marked = self.references.map(|marking| (&references, marking));
-            return csv::text(self.entries, &self.labels, marked);
+            return csv::text(self.entries, &self.bookings, marked);
         }
         let lines = self.entries.iter().map(|entry| {
             let mut fields = vec![line(entry, &self.labels, entry.height <= self.final_height)];

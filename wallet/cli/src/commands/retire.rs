@@ -22,7 +22,7 @@ use synod_wallet_core::{
 };
 use synod_wallet_hot::{
     holdings::Holdings,
-    hot::{HeldCoin, HotError, HotWallet, Order},
+    hot::{HeldCoin, HotError, HotWallet, Labels, Order},
     request::ParsedPayment,
 };
 use synod_wallet_offline::{
@@ -226,12 +226,21 @@ impl Move<'_> {
                 }
                 Some(reason) => self.leave(&[held.0], &reason),
                 None => {
-                    let label = labels.of_coin(&held.0).map(str::to_owned);
+                    let label = self.deposit_label(&labels, &held.0);
                     groups.entry(label).or_default().push(held.0);
                 }
             }
         }
         Ok(groups)
+    }
+
+    /// Returns the label of the successor's address for a coin. That of a payment describes its recipients, and not its change.
+    fn deposit_label(&self, labels: &Labels, coin: &CoinView) -> Option<String> {
+        if !coin.is_change {
+            return labels.of_coin(coin).map(str::to_owned);
+        }
+        let own = labels.of_output(coin.outpoint.txid, coin.outpoint.vout, Some(&coin.address));
+        Some(own.map_or_else(|| format!("moved from {}", self.old.name()), str::to_owned))
     }
 
     /// Returns the numbers of the payments by which an earlier run has reserved coins for the same successor.

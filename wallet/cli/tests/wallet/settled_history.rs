@@ -165,7 +165,7 @@ async fn past(wallet: &HotWallet, explorer: &Explorer) -> Value {
         "payments": payments,
         "page": Vec::from_iter(page.iter().map(|it| (it.txid, it.net_sat, it.confirmations))),
         "order": (oldest, total, confirmed),
-        "export": csv::text(&history, &wallet.labels_for(&history).await.expect("labels"), None),
+        "export": csv::text(&history, &wallet.bookings(&history, None).await.expect("bookings"), None),
         "deposits": deposits,
         "withdrawals": accounts.withdrawals(&all()).await.expect("withdrawals"),
     })

@@ -11,7 +11,9 @@ use synod_wallet_core::{
     wallet::HistoryEntry,
 };
 
-use super::{HistoryReferences, books::Statement, labels::Labels, statement::StatementRow};
+use super::{
+    Booking, Bookings, HistoryReferences, books::Statement, labels::Labels, statement::StatementRow,
+};
 use crate::store::accounts::name;
 
 const HEADER: &str = "date,txid,state,height,confirmations,amount_sat,fee_sat,label";
@@ -25,10 +27,11 @@ pub(crate) const BYTE_ORDER_MARK: &str = "\u{feff}";
 /// Formats transactions as CSV. With `references`, their column has a line for each reference of a transaction.
 pub fn text(
     entries: &[HistoryEntry],
-    labels: &Labels,
+    bookings: &Bookings,
     references: Option<(&HistoryReferences, Marking)>,
 ) -> String {
     let rows = entries.iter().map(|entry| {
+        let booking = bookings.get(&entry.txid);
         let cells = [
             entry.time.map(utc),
             Some(entry.txid.to_string()),
@@ -36,8 +39,8 @@ pub fn text(
             entry.height.map(|height| height.to_string()),
             Some(entry.confirmations.to_string()),
             Some(entry.net_sat.to_string()),
-            entry.fee_sat.map(|fee| fee.to_string()),
-            labels.of_transaction(entry).map(cell),
+            booking.and_then(|it| it.fee_sat).map(|fee| fee.to_string()),
+            booking.and_then(Booking::description).as_deref().map(cell),
         ];
         let own = references.and_then(|(it, _)| it.get(&entry.txid));
         let own = Vec::from_iter(own.into_iter().flatten().map(|it| it.reference.as_str()));
@@ -175,7 +178,7 @@ mod tests {
             state: synod_wallet_core::wallet::TransactionState::Pending,
         };
         let row = format!(",{},pending,,0,-5,,\r\n", entry.txid);
-        let written = text(&[entry], &Labels::default(), None);
+        let written = text(&[entry], &Bookings::new(), None);
         assert_eq!(written, format!("{HEADER}\r\n{row}"));
         assert!(!file(&written).starts_with(b"\xef\xbb\xbf"));
         assert!(file("é").starts_with(b"\xef\xbb\xbf"));

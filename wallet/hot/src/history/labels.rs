@@ -1,6 +1,6 @@
 //! Which label applies to a transaction or coin.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, fmt::Display};
 
 use synod_wallet_core::{
     bitcoin::Txid,
@@ -34,11 +34,17 @@ impl Labels {
             .map(String::as_str)
     }
 
+    /// Returns an output's own label, else that of its address.
+    pub fn of_output(&self, txid: impl Display, vout: u32, address: Option<&str>) -> Option<&str> {
+        let own = self.by_reference.get(&format!("{txid}:{vout}"));
+        own.map(String::as_str)
+            .or_else(|| self.of_address(address?))
+    }
+
     /// Returns a coin's label, else that of its address or transaction.
     pub fn of_coin(&self, coin: &CoinView) -> Option<&str> {
-        let own = self.by_reference.get(&coin.outpoint.to_string());
-        let own = own.or_else(|| self.by_reference.get(&coin.address));
-        own.or_else(|| self.by_reference.get(&coin.outpoint.txid.to_string()))
-            .map(String::as_str)
+        let (txid, vout) = (coin.outpoint.txid, coin.outpoint.vout);
+        let own = self.of_output(txid, vout, Some(&coin.address));
+        own.or_else(|| self.of_txid(txid))
     }
 }

@@ -1,5 +1,6 @@
 //! Read-only views of the past: the history, payments and statements.
 
+mod bookings;
 pub(super) mod export;
 pub(super) mod history;
 pub(super) mod outcomes;

@@ -16,8 +16,8 @@ use synod_wallet_core::{
 
 use crate::{
     explorer::Explorer,
-    history::{HistoryReferences, Selection, books::Statement, csv},
-    hot::{HotError, HotWallet, LabelCursor, Labels},
+    history::{Bookings, HistoryReferences, Selection, books::Statement, csv},
+    hot::{HotError, HotWallet, LabelCursor},
     progress,
     store::StoreError,
 };
@@ -194,28 +194,21 @@ impl HotWallet {
         references: Option<Marking>,
         explorer: Option<&Explorer>,
     ) -> Result<Export, HotError> {
-        let (mut entries, mut spool) = (selection.read(self).await?, self.spool()?);
-        let (count, mut explorer) = (entries.len(), explorer);
+        let (entries, mut spool) = (selection.read(self).await?, self.spool()?);
+        let count = entries.len();
         for start in (0..count).step_by(STEP) {
             let step = start..count.min(start + STEP);
-            let part = &mut entries[step.clone()];
-            let fees = part
-                .iter_mut()
-                .map(|it| (it.txid, &mut it.fee_sat))
-                .collect();
-            if !self.fill_fees(fees, explorer).await? {
-                explorer = None;
-            }
-            let labels = self.labels_for(part).await?;
+            let part = &entries[step.clone()];
+            let bookings = self.bookings(part, explorer).await?;
             let mut found = None;
             if references.is_some() {
                 found = Some(self.references_for(part).await?);
             }
-            spool.write_rows(&csv::text(part, &labels, found.as_ref().zip(references)))?;
+            spool.write_rows(&csv::text(part, &bookings, found.as_ref().zip(references)))?;
             progress::report("exporting the history", step, count);
         }
         let none = HistoryReferences::default();
-        let header = csv::text(&[], &Labels::default(), references.map(|it| (&none, it)));
+        let header = csv::text(&[], &Bookings::new(), references.map(|it| (&none, it)));
         spool.finish_csv(&header, count)
     }
 

@@ -3,7 +3,10 @@
 use synod_api::wallet::{FullWalletPayment, PaymentDirection};
 use synod_wallet_core::{payment_text::parse_address, wallet::HistoryEntry};
 
-use crate::{history::statement::StatementRow, hot::RecentWallet};
+use crate::{
+    history::{Booking, statement::StatementRow},
+    hot::RecentWallet,
+};
 
 impl RecentWallet {
     /// Splits a transaction into rows. A payment to the wallet's own address is both a withdrawal and a deposit.
@@ -11,6 +14,7 @@ impl RecentWallet {
         &self,
         entry: &'a HistoryEntry,
         payment: &'a FullWalletPayment,
+        booking: &'a Booking,
     ) -> Vec<StatementRow<'a>> {
         let is_payer = entry.sent_sat > 0 && payment.direction != PaymentDirection::Incoming;
         let blank = StatementRow {
@@ -39,9 +43,9 @@ impl RecentWallet {
                 StatementRow {
                     vout: Some(recipient.vout),
                     address,
-                    label: recipient
-                        .label
-                        .as_deref()
+                    label: (booking.outputs.get(&recipient.vout))
+                        .or(recipient.label.as_ref())
+                        .map(String::as_str)
                         .or(is_unexplained.then_some("internal transfer")),
                     reference: payment.reference(recipient.vout),
                     amount_sat,
@@ -49,7 +53,7 @@ impl RecentWallet {
                 }
             }));
         }
-        let fee_sat = entry.fee_sat.filter(|_| is_payer);
+        let fee_sat = booking.fee_sat;
         // One more row has the rest of the net amount: what foreign inputs, stake or contracts have contributed.
         let listed = rows
             .iter()

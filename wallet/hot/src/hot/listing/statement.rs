@@ -3,12 +3,12 @@
 mod items;
 mod stake;
 
-use std::collections::{BTreeMap, HashMap, HashSet};
+use std::collections::{HashMap, HashSet};
 
 use futures_util::future::BoxFuture;
 use synod_api::node::Allocation;
 use synod_wallet_core::{
-    bitcoin::{Transaction, Txid},
+    bitcoin::{Transaction, Txid, hashes::Hash as _},
     references,
 };
 
@@ -194,16 +194,18 @@ impl StatementReader<'_> {
                 .into_iter()
                 .flatten()
         };
-        let mut labels = BTreeMap::new();
-        if self.has_payee_labels {
-            let payments =
-                Vec::from_iter(items.iter().filter(|it| it.sent_sat > 0).map(|it| it.txid));
-            labels = self.hot.payee_labels(&payments).await?;
-        }
+        let payments = items
+            .iter()
+            .filter(|it| self.has_payee_labels && it.sent_sat > 0);
+        let payments = Vec::from_iter(payments.map(|it| it.txid));
         let wanted = Vec::from_iter(rows.iter().flat_map(references));
-        labels.extend(self.hot.store.find_labels(&wanted).await?);
+        let labels = self.hot.book_labels(&payments, &wanted).await?;
         for row in rows.iter_mut().filter(|it| it.label.is_none()) {
-            row.label = references(row).find_map(|it| labels.get(&it)).cloned();
+            let own = row
+                .vout
+                .and_then(|vout| labels.of_output(row.txid, vout, row.address.as_deref()));
+            let txid = Txid::from_byte_array(row.txid.to_internal());
+            row.label = own.or(labels.of_txid(txid)).map(str::to_owned);
         }
         Ok(())
     }
