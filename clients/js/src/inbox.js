@@ -63,7 +63,7 @@ class Inbox extends EventStream {
 
   /**
    * @param {import('./explorer.js').Explorer | import('./wallet.js').Wallet} service
-   * @param {{ address?: string, confirmations?: number, host?: string }} options
+   * @param {{ address?: string, confirmations?: number, topics?: string[], host?: string }} options
    * @returns {Promise<Inbox>}
    */
   static async listen(service, options) {

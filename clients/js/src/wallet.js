@@ -278,10 +278,20 @@ class Wallet extends WebhookService {
   /**
    * The events of deposits, withdrawals and payouts after the one with this id, oldest first.
    * @param {string} [after]
+   * @param {{ type?: string }} [options] Such as `deposit.settled,payout.*`.
    * @returns {Promise<schemas.AccountEvent[]>}
    */
-  accountEvents(after) {
-    return this.items('/account-events', after ? { cursor: after } : {});
+  accountEvents(after, options = {}) {
+    return this.items('/account-events', { ...(after ? { cursor: after } : {}), ...checkOptions(options, 'type') });
+  }
+
+  /**
+   * The deposit with the id `TXID:VOUT`.
+   * @param {string} id
+   * @returns {Promise<schemas.Deposit>}
+   */
+  deposit(id) {
+    return this.call('GET', `/deposits/${encodeURIComponent(id)}`);
   }
 
   /**
@@ -353,6 +363,14 @@ class Wallet extends WebhookService {
    */
   async unlock(passphrase) {
     await this.call('POST', '/unlock', { passphrase });
+  }
+
+  /**
+   * Has the service forget its keys.
+   * @returns {Promise<void>}
+   */
+  async lock() {
+    await this.call('POST', '/lock');
   }
 
   /**
@@ -525,7 +543,7 @@ class Wallet extends WebhookService {
   }
 
   /**
-   * Has its payments posted to a URL. Only this response contains the secret.
+   * Has its events posted to a URL. `topics` is required, such as `['deposit', 'withdrawal', 'payout']`. Only this response has the secret.
    * @param {string} url
    * @param {{ confirmations?: number, topics?: string[] }} [options]
    * @returns {Promise<schemas.WalletWebhook>}
@@ -543,11 +561,12 @@ class Wallet extends WebhookService {
   }
 
   /**
-   * Adds a webhook whose messages the test reads. A remote network reaches the test at `host`, by default $SYNOD_INBOX_HOST.
+   * Adds a webhook whose messages the test reads, by default those of the topic `payment`.
+   * A remote network reaches the test at `host`, by default $SYNOD_INBOX_HOST.
    * @param {{ confirmations?: number, topics?: string[], host?: string }} [options]
    */
   async inbox(options = {}) {
-    return Inbox.listen(this, checkOptions(options, 'confirmations', 'topics', 'host'));
+    return Inbox.listen(this, { ...checkOptions(options, 'confirmations', 'topics', 'host'), topics: options.topics ?? ['payment'] });
   }
 
   /**

@@ -112,4 +112,4 @@ class Explorer(WebhookService):
 
     def inbox(self, address: str | None = None, confirmations: int | None = None, *, host: str | None = None) -> Inbox:
         """Adds a webhook whose messages the test reads. A remote network reaches the test at `host`, by default $SYNOD_INBOX_HOST."""
-        return Inbox(self, address, confirmations, host)
+        return Inbox(self, {"address": address, "confirmations": confirmations}, host)

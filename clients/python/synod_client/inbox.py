@@ -66,7 +66,7 @@ class Inbox:
     Close it, or use it in a `with` statement.
     """
 
-    def __init__(self, explorer: Explorer | Wallet, address: str | None, confirmations: int | None, host: str | None = None):
+    def __init__(self, explorer: Explorer | Wallet, subscription: dict[str, Any], host: str | None = None):
         host = _choose_host(host, explorer.is_remote)
         is_ipv6 = ":" in host
         messages: queue.SimpleQueue[WebhookMessage] = queue.SimpleQueue()
@@ -92,9 +92,8 @@ class Inbox:
         threading.Thread(target=self._server.serve_forever, args=(0.02,), daemon=True).start()
         port = self._server.server_address[1]
         url = f"http://[{host}]:{port}" if is_ipv6 else f"http://{host}:{port}"
-        options: dict[str, Any] = {} if address is None else {"address": address}
         try:
-            webhook = explorer.add_webhook(url, confirmations=confirmations, **options)
+            webhook = explorer.add_webhook(url, **subscription)
         except BaseException:
             self._stop()
             raise

@@ -197,6 +197,10 @@ class Wallet(WebhookService):
         """All its deposits, or those that pass the filters, newest first."""
         return list(self.items("/deposits?" + _query(address=address, state=state)))
 
+    def deposit(self, id: str) -> Deposit:
+        """The deposit with the id `TXID:VOUT`."""
+        return cast("Deposit", self.call("GET", f"/deposits/{segment(id)}"))
+
     def withdrawal(self, txid: str) -> Withdrawal:
         """The withdrawal that a transaction is an attempt of."""
         return cast("Withdrawal", self.call("GET", f"/withdrawals/{segment(txid)}"))
@@ -205,11 +209,11 @@ class Wallet(WebhookService):
         """All its withdrawals, or those that pass the filters, newest first."""
         return list(self.items("/withdrawals?" + _query(state=state, request_id=request_id)))
 
-    def account_events(self, after: str | None = None) -> list[dict[str, Any]]:
-        """The events of deposits, withdrawals and payouts after the one with this id, oldest first."""
+    def account_events(self, after: str | None = None, *, type: str | None = None) -> list[dict[str, Any]]:
+        """The events of deposits, withdrawals and payouts after the one with this id, oldest first. `type` is like `payout.*`."""
         events: list[dict[str, Any]] = []
         while True:
-            page = self.call("GET", "/account-events" + (f"?cursor={segment(after)}" if after else ""))
+            page = self.call("GET", "/account-events?" + _query(cursor=after or None, type=type))
             events += page["items"]
             if (after := page["next_cursor"]) is None:
                 return events
@@ -247,6 +251,10 @@ class Wallet(WebhookService):
     def unlock(self, passphrase: str) -> None:
         """Lets it sign."""
         self.call("POST", "/unlock", {"passphrase": passphrase})
+
+    def lock(self) -> None:
+        """Has the service forget its keys."""
+        self.call("POST", "/lock")
 
     def finish_reconciliation(self) -> PayoutQueue:
         """Confirms that all requests since its backup were repeated; its payout queue then pays again."""
@@ -369,17 +377,20 @@ class Wallet(WebhookService):
         """Opens the stream of its payments and balances."""
         return EventStream(self, "/events")
 
-    def add_webhook(self, url: str, confirmations: int | None = None) -> WalletWebhook:
-        """Has its payments posted to a URL. Only this response contains the secret."""
-        return cast("WalletWebhook", self.call("POST", "/webhooks", {"url": url, "confirmations": confirmations}))
+    def add_webhook(self, url: str, confirmations: int | None = None, *, topics: list[str]) -> WalletWebhook:
+        """Has its events posted to a URL, such as those of `["deposit", "withdrawal", "payout"]`. Only this response has the secret."""
+        return cast("WalletWebhook", self.call("POST", "/webhooks", {"url": url, "topics": topics, "confirmations": confirmations}))
 
     def webhooks(self) -> list[WalletWebhook]:
         """Its webhooks."""
         return list(self.items("/webhooks"))
 
-    def inbox(self, confirmations: int | None = None, *, host: str | None = None) -> Inbox:
-        """Adds a webhook whose messages the test reads. A remote network reaches the test at `host`, by default $SYNOD_INBOX_HOST."""
-        return Inbox(self, None, confirmations, host)
+    def inbox(self, confirmations: int | None = None, *, topics: list[str] | None = None, host: str | None = None) -> Inbox:
+        """Adds a webhook whose messages the test reads, by default those of the topic `payment`.
+
+        A remote network reaches the test at `host`, by default $SYNOD_INBOX_HOST.
+        """
+        return Inbox(self, {"topics": topics or ["payment"], "confirmations": confirmations}, host)
 
     def _spend(self, path: str, body: dict[str, Any], fee_rate: float | None, idempotency_key: str | None) -> str:
         payment: FullPaymentBody = self.call("POST", path, {**body, "fee_rate_sat_vb": fee_rate}, idempotency_key)

@@ -62,6 +62,7 @@ pub(crate) fn routes() -> OpenApiRouter<AppState> {
         .routes(routes!(wallets::show, wallets::delete))
         .routes(routes!(wallets::rename))
         .routes(routes!(wallets::unlock))
+        .routes(routes!(wallets::lock))
         .routes(routes!(wallets::signer_key))
         .routes(routes!(tokens::list, tokens::create))
         .routes(routes!(tokens::revoke))

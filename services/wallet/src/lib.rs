@@ -1,7 +1,7 @@
 //! The wallet service: wallets over REST.
 //!
 //! Routes:
-//! `/v1/wallets[/{name}[/unlock|/rename|/addresses|/balance|/coins|/history|/labels|/events|/webhooks|/psbts|/payments|/payouts|/stake|/stores|/reserves|/contracts|/signers]]`,
+//! `/v1/wallets[/{name}[/unlock|/lock|/rename|/addresses|/balance|/coins|/history|/labels|/events|/webhooks|/psbts|/payments|/payouts|/stake|/stores|/reserves|/contracts|/signers]]`,
 //! `/v1/psbts`, `/v1/messages`, `/v1/reserves`, `/v1/contracts` and `/v1/signers`, all with the bearer token, and the kit's
 //! health, metrics and documentation. Files: the wallet directory (see `synod-wallet-hot`), and `wallet.token` (0600) in the data
 //! directory. Tasks: one syncs every open wallet in turn, another immediately syncs those with an event stream. None waits
@@ -191,7 +191,7 @@ pub(crate) struct AppState {
         (name = "wallets", description = "Wallets, addresses, coins and payments"),
         (name = "accounts", description = "Deposits, withdrawals and a durable list of events, to keep customers' accounts from"),
         (name = "payouts", description = "A queue that pays many recipients per transaction"),
-        (name = "webhooks", description = "Signed messages about all payments of a wallet"),
+        (name = "webhooks", description = "Signed messages about the events of a wallet"),
         (name = "records", description = "Writes to key-value stores; the explorer serves the reads"),
         (name = "stake", description = "Bonds, delegations and votes under the engines `pos` and `dpos`"),
         (name = "contracts", description = "Contracts of keys, hash locks and timelocks"),
@@ -289,6 +289,7 @@ async fn sync_and_serve(
         blocked,
         shutdown.clone(),
     ));
+    let commits = tokio::spawn(webhooks::announce(Arc::clone(&wallets), shutdown.clone()));
     let follow = tokio::spawn(follow::follow(
         Arc::clone(&wallets),
         config.sync_interval,
@@ -304,6 +305,7 @@ async fn sync_and_serve(
     // The tasks end with the shutdown that ended the listener; their panic would be a bug to show.
     sync.await.map_err(std::io::Error::other)?;
     webhooks.await.map_err(std::io::Error::other)?;
+    commits.await.map_err(std::io::Error::other)?;
     follow.await.map_err(std::io::Error::other)?;
     maintenance.await.map_err(std::io::Error::other)?;
     payouts.await.map_err(std::io::Error::other)?;

@@ -187,6 +187,14 @@ impl Wallets {
         found
     }
 
+    /// Returns the path of a wallet's keystore.
+    async fn require_keystore(&self, name: &str) -> Result<PathBuf, WalletsError> {
+        match self.require_files(name).await? {
+            (_, WalletKind::WatchOnly) => Err(WalletsError::NoKeystore(name.to_owned())),
+            (known, _) => Ok(self.home.keystore(&known)),
+        }
+    }
+
     /// Finds a wallet's files.
     fn locate(&self, name: &str) -> Result<(WalletName, WalletKind), WalletsError> {
         let found = self.home.find(Some(name));
@@ -332,11 +340,7 @@ impl Wallets {
         name: &str,
         password: Zeroizing<String>,
     ) -> Result<ReadOnlyKeystore, WalletsError> {
-        let (known, wallet_kind) = self.require_files(name).await?;
-        if wallet_kind == WalletKind::WatchOnly {
-            return Err(WalletsError::NoKeystore(name.to_owned()));
-        }
-        let path = self.home.keystore(&known);
+        let path = self.require_keystore(name).await?;
         let mut attempts = self.attempts.lock().await;
         // An attempt counts even if the client disconnects before the response.
         let tried = attempts.take(name.to_owned(), Instant::now());
@@ -407,7 +411,7 @@ impl Wallets {
             hot.close().await;
             return Err(error);
         }
-        self.webhooks.register(name, &webhooks);
+        self.webhooks.register(&hot, &webhooks);
         registry.closed.remove(name);
         let has_new_keys = opening.unlocked.is_some();
         let retained = registry

@@ -1,16 +1,21 @@
 //! Webhooks for whole wallets: their events, their delivery, and what all wallets share for them.
 
+mod commits;
 mod deliver;
 mod events;
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, sync::Arc};
 
 use synod_service::ApiError;
-use synod_wallet_hot::store::{StoreError, Webhook};
+use synod_wallet_hot::{
+    hot::HotWallet,
+    store::{StoreError, Webhook},
+};
 use synod_webhooks::UsedSequences;
 use tokio::sync::{Notify, watch};
 
 pub(crate) use self::{
+    commits::announce,
     deliver::{WalletOutbox, deliver, new_sender, register_gauge},
     events::{Depth, Transition, add_events},
 };
@@ -24,14 +29,17 @@ pub(crate) struct Webhooks {
     pub(crate) sequences: UsedSequences,
     /// Wakes the delivery task.
     pub(crate) queued: Notify,
+    /// Wakes the task that announces commits.
+    committed: Arc<Notify>,
 }
 
 impl Webhooks {
     /// Records the webhooks of a wallet that is opened or gets a new one.
-    pub(crate) fn register(&self, wallet: &str, webhooks: &[Webhook]) {
+    pub(crate) fn register(&self, wallet: &HotWallet, webhooks: &[Webhook]) {
         for webhook in webhooks {
+            wallet.webhooks().notify_changes(&self.committed);
             self.wallets
-                .send_if_modified(|names| names.insert(wallet.to_owned()));
+                .send_if_modified(|names| names.insert(wallet.name().to_owned()));
             self.sequences.record(webhook.id, webhook.queued);
         }
     }

@@ -76,6 +76,7 @@ class Scenario:
         self.explorer("findPrevouts", [{"txid": txid, "vout": self.objects["vout"]}])
         self.explorer("giveNames", [{"type": "addr", "ref": RECIPIENT, "label": "Acme Ltd"}])
         self.customer("createWalletToken")
+        self.objects["deposit"] = self.customer("listDeposits")["items"][0]["id"]
         self.customer("getAddress", address=self.customer("getWallet")["first_address"])
 
     def draft_number(self, psbt):
@@ -88,6 +89,7 @@ class Scenario:
         self.node("prioritiseTransaction", txid=self.customer("createPayment")["txid"])
         self.skip_and_resend(self.explorer, "Webhook")
         self.skip_and_resend(self.wallet, "WalletWebhook", name="customer", id=self.wallet_webhook)
+        self.customer("testWalletWebhook", id=self.wallet_webhook)
 
     def skip_and_resend(self, api, noun, **webhook):
         listing = f"list{noun}Deliveries"
@@ -192,6 +194,8 @@ class Scenario:
         proof = wallet("provePrivateReserves", audit | {"amount_sat": COIN, "anonymity_set": 4}, name=taproot)["proof"]
         wallet("verifyPrivateReserves", audit | {"proof": proof})
         wallet("getSignerKey")
+        wallet("lockWallet")
+        wallet("unlockWallet")
         wallet("restoreWallet", wallet.example("restoreWallet") | {"backup": wallet("backUpWallet")["backup"]})
         wallet("getReconciliation", name="copy")
         wallet("uploadWalletBackup", wallet("downloadWalletBackup"))

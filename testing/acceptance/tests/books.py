@@ -1,5 +1,6 @@
-"""Compares a wallet's statement with its holdings and with the blocks."""
+"""Compares a wallet's statement with its holdings, the blocks and its exports, and its events with its lists."""
 
+import csv
 from collections import Counter
 
 from network import get
@@ -20,3 +21,33 @@ def check_statement(statement, balance, api):
             changes[row["txid"]] += change
     assert dict(changes) == fees
     return {row["kind"] for row in rows}
+
+
+def check_export(statement, table):
+    """Compares the balance and the fees of a CSV file of the history, and returns its rows."""
+    rows = list(csv.DictReader(table.removeprefix("\ufeff").splitlines(keepends=True)))
+    paid = [it for it in statement["rows"] if it["kind"] in ("fee", "cancellation")]
+    fees = {it["txid"]: int(it["fee_sat"]) for it in rows if int(it["fee_sat"] or 0)}
+    assert fees == {it["txid"]: fee for it in paid if (fee := -it["balance_change_sat"] - it["stake_change_sat"])}
+    deducted = sum(fees.values()) if rows and "vout" in rows[0] else 0
+    assert sum(int(it["amount_sat"]) for it in rows) - deducted == statement["closing"]["balance_sat"]
+    return rows
+
+
+def booked(events):
+    """What an application knows that applies events in order."""
+    kinds = ("deposit", "withdrawal", "payout")
+    return dict(entry(kind, event[kind]) for event in events for kind in kinds if kind in event)
+
+
+def listed(items):
+    """The same from the lists, which `items` reads by their names."""
+    return dict(entry(kind, it) for kind in ("deposit", "withdrawal", "payout") for it in items(f"{kind}s"))
+
+
+def entry(kind, item):
+    return (kind, item["id"]), (item["state"], item["amount_sat"], item.get("settled"), item.get("request_id"))
+
+
+def differences(events, items):
+    return set(booked(events).items()) ^ set(listed(items).items())

@@ -90,7 +90,8 @@ def test_a_request_takes_effect_once_wherever_the_disk_fills_up(tmp_path, reques
     wallet.create_payout(**recipient)
     backup = wallet.call("POST", "/backup", passphrase)["backup"]
     assert squeeze("POST", "/payout-queue/flush")["payouts"] == [first]
-    assert [squeeze("POST", "/webhooks", {"url": f"http://{address}/receiver"})["id"]] == [it["id"] for it in wallet.webhooks()]
+    webhook = {"url": f"http://{address}/receiver", "topics": ["payment"]}
+    assert [squeeze("POST", "/webhooks", webhook)["id"]] == [it["id"] for it in wallet.webhooks()]
     wallet.call("DELETE", "?confirmed=true")
     wallet.call("POST", "/restore", {"backup": backup, **passphrase})
     wallet.new_address(min_index=10)

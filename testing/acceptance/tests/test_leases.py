@@ -205,7 +205,7 @@ def changes(network, values, folder):
         lambda: shop.call("POST", "/tokens", {"scope": "read"}),
         lambda: shop.configure_payouts(paused=False, batch_size=1),
         lambda: shop.create_payout(SOMEBODY, 500_000),
-        lambda: shop.add_webhook(hook),
+        lambda: shop.add_webhook(hook, topics=["payment"]),
         lambda: shop.events().close(),
         lambda: network.explorer.add_webhook(hook, values["address"]),
         lambda: explorer.call("POST", "/v1/names", [{"type": "addr", "ref": values["address"], "label": "a name"}]),

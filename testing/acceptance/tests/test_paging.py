@@ -39,8 +39,8 @@ def fill(network, token):
     # A batch would change the lists between two reads.
     wallet.configure_payouts(paused=True)
     for index in range(3):
-        for owner in (shop, f"{network.pages}/v1"):
-            create(f"{owner}/webhooks", {"url": f"{network.pages}/unused/{index}"})
+        for owner, topics in ((shop, {"topics": ["payment"]}), (f"{network.pages}/v1", {})):
+            create(f"{owner}/webhooks", {"url": f"{network.pages}/unused/{index}", **topics})
     for index in range(3):
         create(f"{service}/v1/test-wallets", {"alias": f"spare-{index}"})
         address = post(f"{shop}/addresses", {"label": f"order {index}"}, headers=bearer(token)).json["address"]

@@ -7,7 +7,7 @@ import subprocess
 
 import pytest
 
-from books import check_statement
+from books import check_export, check_statement
 from edited_spec import write_spec
 from network import PATIENCE_S, Network, Person, bearer, get, post, program
 
@@ -198,6 +198,8 @@ def collect(chain, staker):
         books = [chain.curl(f"wallets/{staker.name}/{it}") for it in ("history/statement", "balance")]
     else:
         books = [staker.json("history", "--statement"), staker.json("balance")]
+        for options in [], ["--by-recipient"]:
+            check_export(books[0], staker.hot("history", "--csv", *options))
     kinds = check_statement(*books, chain.api)
     assert kinds >= {"deposit", "bond", "fee", "reward", "unbond", "release"}
     assert "redelegation" in kinds or not chain.is_amended

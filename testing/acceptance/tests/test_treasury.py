@@ -13,7 +13,7 @@ from embit import bip32, networks
 from synod_client import ControlError, Network, Wallet
 from synod_client.service import Service
 
-from books import check_statement
+from books import check_export, check_statement
 from network import PATIENCE_S, SOMEBODY, Person, bearer, get, request, wait_for
 
 FUNDS = 10_000_000
@@ -355,6 +355,8 @@ def test_the_statement_books_a_cancellation_as_its_fee_and_payees_survive_an_exp
     statement = person.json("history", "--statement")
     kinds = check_statement(statement, person.json("balance"), network.endpoints["explorer"]["api"])
     assert kinds == {"deposit", "payment", "fee", "cancellation", "signed"}
+    for options in [], ["--by-recipient"]:
+        check_export(statement, person.hot("history", "--csv", *options))
     rows = {it["kind"]: it for it in csv.DictReader(person.hot("history", "--statement", "--csv").splitlines())}
     assert [rows["payment"]["label"], *map(rows["signed"].get, ("signed_sat", "state", "label"))] == ["Anna", "70000", "replaced", "Rent"]
     assert person.json("history", "--statement", "--since", "2100") == statement | {"rows": [], "opening": statement["closing"]}

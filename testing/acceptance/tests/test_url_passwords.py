@@ -81,7 +81,7 @@ def test_running_services_show_no_password(site, tmp_path, monkeypatch):  # noqa
     assert wallet.post("/v1/wallets", {"name": "shop", **secret}).status == 201
     assert wallet.post("/v1/wallets/shop/unlock", secret).status == 200
     watching = webhook | {"address": SOMEBODY}
-    for created in (wallet.post("/v1/wallets/shop/webhooks", webhook), explorer.post("/v1/webhooks", watching)):
+    for created in (wallet.post("/v1/wallets/shop/webhooks", webhook | {"topics": ["payment"]}), explorer.post("/v1/webhooks", watching)):
         assert created.json["url"] == with_login(closed, "***")
     mine(node, 1)
     wait_for("the block", lambda: explorer.get("/api/blocks/tip/height").text == "1")

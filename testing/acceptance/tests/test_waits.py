@@ -260,7 +260,7 @@ def test_a_full_disk_is_named_by_the_wallet_service(tmp_path, network, request):
         ("/shop/payouts", PAYOUT),
         ("/shop/addresses", {}),
         ("/shop/tokens", {"scope": "read"}),
-        ("/shop/webhooks", {"url": f"http://{service.address}/receiver"}),
+        ("/shop/webhooks", {"url": f"http://{service.address}/receiver", "topics": ["payment"]}),
         ("/shop/backup", {"passphrase": WALLET_PASSPHRASE}),
         ("", {"name": "third", "passphrase": WALLET_PASSPHRASE}),
     ]:

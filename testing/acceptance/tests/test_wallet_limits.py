@@ -173,7 +173,7 @@ def test_a_contract_or_stake_with_10_001_transactions_is_refused(run):
 def test_a_webhook_logs_1000_messages_and_holds_back_the_10_001st(run):
     run.start()
     # The service itself is the receiver, and refuses each message.
-    webhook = {"id": run.prepare("addWalletWebhook", {"url": f"{run.api.url}/receiver"})["id"]}
+    webhook = {"id": run.prepare("addWalletWebhook", {"url": f"{run.api.url}/receiver", "topics": ["payment"]})["id"]}
     run.stop()
     columns = "webhook_id, sequence, id, created_at, body"
     sql(run, f"INSERT INTO webhook_messages ({columns}) SELECT id, i, 'old-' || i, unixepoch(), '{{}}' FROM webhooks, n", 11_000)

@@ -350,7 +350,7 @@ def test_a_record_write_prefers_a_confirmed_coin_to_larger_change(network):
 def test_responses_and_the_psbt_of_a_batch_are_stored_with_the_wallet(network):
     cold = watch(network, network.create_wallet("keys", 1_000_000), "cold")
     cold.create_payout(SOMEBODY, 50_000)
-    receiver = {"url": f"{network.endpoints['wallet']['url']}/receiver"}
+    receiver = {"url": f"{network.endpoints['wallet']['url']}/receiver", "topics": ["payment"]}
     requests = [("/payout-queue/flush", None), ("/addresses", {"label": "alice"}), ("/webhooks", receiver), ("/contracts/keys", None)]
     first = [cold.call("POST", *request, "key") for request in requests]
     cold = reopen(network, cold)
@@ -364,11 +364,11 @@ def test_responses_and_the_psbt_of_a_batch_are_stored_with_the_wallet(network):
 def test_a_webhook_gets_only_the_events_of_its_topics(network):
     wallet = network.create_wallet("topics", 1_000_000)
     receiver = {"url": f"{network.endpoints['wallet']['url']}/receiver"}
-    webhooks = [wallet.call("POST", "/webhooks", receiver | topics) for topics in ({}, {"topics": ["deposit"]})]
+    webhooks = [wallet.call("POST", "/webhooks", receiver | topics) for topics in ({"topics": ["payment"]}, {"topics": ["deposit"]})]
     wallet.pay(wallet.new_address("bob"), 7_000)
     assert [webhook["pending"] for webhook in wallet.webhooks()] == [1, 1]
-    default, chosen = (wallet.deliveries(webhook["id"])[0]["payload"] for webhook in webhooks)
-    assert (default["type"], chosen["type"], chosen["data"]["deposit"]["label"]) == ("payment.seen", "deposit.pending", "bob")
+    payment, chosen = (wallet.deliveries(webhook["id"])[0]["payload"] for webhook in webhooks)
+    assert (payment["type"], chosen["type"], chosen["data"]["deposit"]["label"]) == ("payment.seen", "deposit.pending", "bob")
 
 
 def test_the_queue_leaves_capacity_in_its_chain_and_raises_fees_up_to_its_cap(network):

@@ -97,7 +97,7 @@ def test_every_state_of_a_payment_is_reported_without_pauses(network, receiver, 
     control = network.control
     payer, shop = map(control.wallet, ["payer", "shop"])
     address, expected = shop.new_address(), {}
-    service, options = (shop, {}) if source == "wallet" else (control.explorer, {"address": address})
+    service, options = (shop, {"topics": ["payment"]}) if source == "wallet" else (control.explorer, {"address": address})
     service.add_webhook(receiver.url, confirmations=1, **options)
     for number in range(4):
         # Unlike the steps of the control API, these requests do not wait for webhooks.
@@ -121,7 +121,7 @@ def test_every_state_of_a_payment_is_reported_without_pauses(network, receiver, 
 def test_the_balance_from_events_equals_the_chain(network, receiver):
     control, chance = network.control, random.Random(1)
     payer, shop = map(control.wallet, ["payer", "shop"])
-    secret = shop.add_webhook(receiver.url, confirmations=2)["secret"]
+    secret = shop.add_webhook(receiver.url, confirmations=2, topics=["payment"])["secret"]
     payer.pay(shop.new_address(), 10_000_000)
     control.mine(3)
     # Saving a snapshot restarts the explorer, which is a gap in the feed.
@@ -158,7 +158,7 @@ def test_the_balance_from_events_equals_the_chain(network, receiver):
 @pytest.mark.parametrize("network", ["raft"], indirect=True)
 def test_a_payment_in_a_final_block_is_final(network, receiver):
     payer, shop = map(network.control.wallet, ["payer", "shop"])
-    shop.add_webhook(receiver.url, confirmations=1)
+    shop.add_webhook(receiver.url, confirmations=1, topics=["payment"])
     txid = payer.pay(shop.new_address(), 5000)
     network.control.mine()
     drain(shop)
@@ -170,7 +170,7 @@ def test_a_receiver_can_delay_and_pause_delivery_and_the_user_can_resend_and_ski
     control = network.control
     shop = control.wallet("shop")
     address = shop.new_address()
-    service, options = (shop, {}) if source == "wallet" else (control.explorer, {"address": address})
+    service, options = (shop, {"topics": ["payment"]}) if source == "wallet" else (control.explorer, {"address": address})
     receiver.refusals += [(429, {"Retry-After": "3"}), (410, {}), (410, {})]
     webhook = service.add_webhook(receiver.url, **options)["id"]
     for sat in 5000, 6000, 7000:
@@ -199,7 +199,7 @@ def test_sequence_numbers_continue_after_a_revert(network, receiver):
     control = network.control
     shop = control.wallet("shop")
     address = shop.new_address()
-    shop.add_webhook(receiver.url)
+    shop.add_webhook(receiver.url, topics=["payment"])
     control.save_snapshot("start")
     for _ in range(2):
         control.faucet(address, 5000)
@@ -262,7 +262,8 @@ def test_subscriptions_are_validated_and_limited(network, receiver):
     service = network.endpoints["wallet"]
 
     def add(**fields):
-        return post(f"{service['url']}/v1/wallets/shop/webhooks", {"url": receiver.url, **fields}, headers=bearer(service["token"])).status
+        body = {"url": receiver.url, "topics": ["payment"], **fields}
+        return post(f"{service['url']}/v1/wallets/shop/webhooks", body, headers=bearer(service["token"])).status
 
     assert {add(url=receiver.url.replace("http", "ftp")), add(secret="short"), add(confirmations=0), add(confirmations=101)} == {422}
     assert [add(confirmations=100) for _ in range(11)] == [201] * 10 + [422]
@@ -287,7 +288,7 @@ def test_the_feed_is_read_across_pages(network):
 
 def test_a_full_outbox_catches_up_when_it_has_capacity(network, proxied, receiver, tmp_path):
     shop, _ = proxied
-    webhook = shop.add_webhook(receiver.url)["id"]
+    webhook = shop.add_webhook(receiver.url, topics=["payment"])["id"]
 
     def set_backlog(count):
         with contextlib.closing(sqlite3.connect(tmp_path / "own" / "shop.sqlite")) as database, database:
@@ -306,7 +307,7 @@ def test_a_full_outbox_catches_up_when_it_has_capacity(network, proxied, receive
 def test_a_wallets_message_is_retried_for_days_while_a_gauge_shows_that_it_is_blocked(network, proxied, receiver, tmp_path):
     shop, _ = proxied
     receiver.refusals += [(500, {})] * 100
-    webhook = shop.add_webhook(receiver.url)["id"]
+    webhook = shop.add_webhook(receiver.url, topics=["payment"])["id"]
     network.control.faucet(shop.new_address(), 5000)
     wait_for("an attempt", lambda: any(it["attempts"] for it in shop.deliveries(webhook)))
     with contextlib.closing(sqlite3.connect(tmp_path / "own" / "shop.sqlite")) as database, database:
@@ -348,7 +349,7 @@ def test_a_wallet_that_is_closed_or_not_opened_since_a_crash_gets_its_events(net
     try:
         shop = service.create("shop")
         address = shop.new_address()
-        shop.add_webhook(receiver.url)
+        shop.add_webhook(receiver.url, topics=["payment"])
         service.create("other")
         first = payer.pay(address, 5000)
         bump = payer.bump(first)
@@ -423,7 +424,7 @@ def test_a_payment_that_is_dropped_before_the_response_to_its_broadcast_is_sent_
 
 def test_a_payment_that_is_dropped_during_a_bump_that_fails_is_sent_again(network, proxied, receiver):
     shop, interceptors = proxied
-    shop.add_webhook(receiver.url)
+    shop.add_webhook(receiver.url, topics=["payment"])
     txid = shop.pay(SOMEBODY, 5000)
 
     def reject(_):
@@ -444,7 +445,7 @@ def test_a_payment_that_is_dropped_during_a_bump_that_fails_is_sent_again(networ
 
 def test_a_rejected_payment_is_reported_as_failed(proxied, receiver):
     shop, interceptors = proxied
-    shop.add_webhook(receiver.url)
+    shop.add_webhook(receiver.url, topics=["payment"])
     interceptors.append(lambda _: (400, b'sendrawtransaction RPC error: {"code":-26,"message":"dust"}'))
     with pytest.raises(ControlError):
         shop.pay(SOMEBODY, 6000)

@@ -4,6 +4,7 @@
 
 mod access;
 mod account_backlog;
+pub(crate) mod account_events;
 pub(crate) mod accounts;
 mod allocation;
 pub(crate) mod approvals;
@@ -34,6 +35,7 @@ mod payments;
 mod payout_file;
 mod payout_queue;
 mod payouts;
+mod preload;
 pub(crate) mod raw_list;
 pub(crate) mod recipient_labels;
 mod repeats;

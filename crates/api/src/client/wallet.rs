@@ -77,6 +77,13 @@ impl WalletClient {
         self.http.json(request.timeout(SLOW_TIMEOUT)).await
     }
 
+    /// Has the service forget a wallet's keys, by `POST /v1/wallets/{name}/lock`.
+    pub async fn lock(&self, name: &str) -> Result<(), ClientError> {
+        let path = ["v1", "wallets", name, "lock"];
+        let request = self.http.request(reqwest::Method::POST, &path, &[]);
+        self.http.empty(request).await
+    }
+
     /// Requests an address by `POST /v1/wallets/{name}/addresses`.
     pub async fn new_address(
         &self,

@@ -86,6 +86,10 @@ pub struct Withdrawal {
     /// True when members or validators have made its block final.
     #[serde(rename = "final")]
     pub is_final: bool,
+    /// True when its block is irreversible: final, or under `pow` with 6 confirmations. Its state stays `confirmed`.
+    #[serde(rename = "settled", default)]
+    #[schema(required)]
+    pub is_settled: bool,
     /// Its transactions, oldest first, each with its own state and error. At most one confirms.
     pub attempts: Vec<WalletPayment>,
     /// The wallet token that requested it; absent for the operator.
@@ -121,7 +125,8 @@ pub enum WithdrawalState {
 pub struct AccountEvent {
     /// Its id, which is also the `cursor` of the events after it.
     pub id: String,
-    /// The kind of object and its state, such as `deposit.settled` or `payout.cancelled`.
+    /// The kind of object and its state, such as `deposit.settled` or `payout.cancelled`. A confirmed withdrawal or payout
+    /// also gets `withdrawal.settled` or `payout.settled`.
     #[serde(rename = "type")]
     pub kind: String,
     /// When it was recorded, in Unix seconds.
@@ -135,6 +140,31 @@ pub struct AccountEvent {
     /// The object of a `payout` event.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub payout: Option<Payout>,
+}
+
+impl AccountEvent {
+    /// The types of all events.
+    pub const TYPES: [&str; 19] = [
+        "deposit.pending",
+        "deposit.confirmed",
+        "deposit.settled",
+        "deposit.dropped",
+        "withdrawal.draft",
+        "withdrawal.unsent",
+        "withdrawal.pending",
+        "withdrawal.confirmed",
+        "withdrawal.settled",
+        "withdrawal.suspended",
+        "withdrawal.cancelled",
+        "payout.queued",
+        "payout.draft",
+        "payout.unsent",
+        "payout.pending",
+        "payout.confirmed",
+        "payout.settled",
+        "payout.failed",
+        "payout.cancelled",
+    ];
 }
 
 /// A wallet's deposits, newest first: `GET /v1/wallets/{name}/deposits`.

@@ -79,6 +79,10 @@ pub struct Payout {
     /// True when members or validators have made its block final.
     #[serde(rename = "final")]
     pub is_final: bool,
+    /// True when its block is irreversible: final, or under `pow` with 6 confirmations. Its state stays `confirmed`.
+    #[serde(rename = "settled", default)]
+    #[schema(required)]
+    pub is_settled: bool,
     /// Why it is `unsent` or `failed`, or is `queued` and set aside or held.
     pub error: Option<String>,
     /// Its equal share of the fees of its batch, and of the children that raise that batch's fee.

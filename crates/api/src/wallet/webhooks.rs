@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-/// A subscription to all payments of a wallet.
+/// A subscription to the events of a wallet.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[non_exhaustive]
 pub struct WalletWebhook {
@@ -50,21 +50,25 @@ pub struct AddWalletWebhook {
     /// The signing secret: `whsec_` and 24 to 64 bytes in base64; it is generated if left out.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub secret: Option<String>,
-    /// The confirmations of a payment that are reported; 6 by default.
+    /// The confirmations that the topic `payment` reports; 6 by default.
     #[schema(minimum = 1, maximum = 100)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub confirmations: Option<u32>,
-    /// The events that are posted: any of `payment`, `deposit`, `withdrawal` and `payout`; only `payment` by default.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub topics: Option<Vec<String>>,
+    /// The events that are posted. An application that keeps accounts takes `deposit`, `withdrawal` and `payout`; `payment` reports
+    /// single transactions.
+    // Without it, the request is refused with that advice.
+    #[serde(default)]
+    #[schema(required, min_items = 1, max_items = 4)]
+    pub topics: Vec<String>,
 }
 
 impl AddWalletWebhook {
-    /// Subscribes a URL to the wallet's payments.
+    /// Subscribes a URL to some topics.
     #[must_use]
-    pub fn new(url: &str) -> Self {
+    pub fn new(url: &str, topics: &[&str]) -> Self {
         Self {
             url: url.to_owned(),
+            topics: topics.iter().map(|&it| it.to_owned()).collect(),
             ..Self::default()
         }
     }

@@ -1,4 +1,4 @@
-//! The REST operations on a webhook's messages: list, resend and skip.
+//! The REST operations on a webhook's messages: list, resend, skip and test.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,7 @@ use synod_service::page::Paged;
 use utoipa::openapi::{RefOr, Response};
 use utoipa::{IntoParams, IntoResponses, ToSchema};
 
-use crate::{Attempt, Outbox, OutboxState, Outcome, Sender, WebhookMessage};
+use crate::{Attempt, Batch, Outbox, OutboxState, Outcome, Sender, WebhookMessage};
 
 /// What the log shows as the error of a skipped message.
 const SKIPPED: &str = "skipped on request";
@@ -57,7 +57,7 @@ pub struct DeliveryPage {
 /// A message and its delivery.
 #[derive(Serialize, ToSchema)]
 pub struct Delivery {
-    /// Its position among the messages of the webhook, from 1.
+    /// Its position among the messages of the webhook, from 1; 0 for a test message.
     sequence: i64,
     /// The value of the header `webhook-id`.
     id: String,
@@ -86,7 +86,7 @@ enum DeliveryStatus {
     Pending,
     /// The receiver responded with 2xx.
     Delivered,
-    /// It was skipped.
+    /// It was skipped, or is a test message that did not arrive.
     Failed,
 }
 
@@ -191,6 +191,34 @@ pub async fn skip(outbox: &impl Outbox, sequence: i64) -> Result<Delivery, ApiEr
     };
     outbox.record(&message, attempt, Outcome::Skipped).await?;
     show(outbox, sequence).await
+}
+
+/// Posts one message of the type `webhook.test`, and returns it with the result. It is not stored, so a receiver that refuses it
+/// blocks no other.
+///
+/// # Errors
+/// 404 for an unknown webhook.
+pub async fn send_test(
+    outbox: &impl Outbox,
+    sender: &Sender,
+    data: &Value,
+) -> Result<Delivery, ApiError> {
+    let (id, now) = (outbox.id(), outbox.now());
+    let state = outbox.state().await?.ok_or_else(|| not_found(id))?;
+    let mut batch = Batch::new(id, -1, now);
+    batch
+        .add_event("webhook.test", data)
+        .map_err(ApiError::internal)?;
+    let content = batch.into_messages().remove(0);
+    let (attempt, _) = sender.post(&state, &content, now).await;
+    let message = WebhookMessage {
+        sequence: 0,
+        content,
+        attempts: 1,
+        first_attempt_at: Some(now),
+        last_attempt: Some(attempt),
+    };
+    Delivery::new(message, 0)
 }
 
 async fn show(outbox: &impl Outbox, sequence: i64) -> Result<Delivery, ApiError> {

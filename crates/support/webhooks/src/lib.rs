@@ -14,7 +14,7 @@ mod subscription;
 pub use batch::{Batch, UsedSequences};
 pub use deliveries::{
     Delivery, DeliveryPage, DeliveryProblems, DeliveryQuery, list_deliveries, not_found, resend,
-    skip,
+    send_test, skip,
 };
 pub use outbox::{
     Attempt, LOG_LENGTH, MAX_PENDING, NewMessage, Outbox, OutboxState, Outcome, WebhookMessage,

@@ -21,6 +21,7 @@ pub const SCOPED_ROUTES: &[(TokenScope, &str, &str)] = &[
     (Read, "GET", "/balance"),
     (Read, "GET", "/coins"),
     (Read, "GET", "/deposits"),
+    (Read, "GET", "/deposits/{deposit}"),
     (Read, "GET", "/events"),
     (Read, "GET", "/history"),
     (Read, "GET", "/history/export"),

@@ -1,5 +1,6 @@
 //! `/v1/wallets/{name}/deposits`, `/withdrawals` and `/account-events`.
 
+mod deposit;
 mod deposits;
 mod events;
 mod withdrawal;
@@ -13,6 +14,7 @@ use crate::AppState;
 pub(super) fn routes() -> OpenApiRouter<AppState> {
     OpenApiRouter::new()
         .routes(routes!(deposits::list))
+        .routes(routes!(deposit::show))
         .routes(routes!(withdrawals::list))
         .routes(routes!(withdrawal::show))
         .routes(routes!(events::list))

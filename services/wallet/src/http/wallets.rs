@@ -4,6 +4,7 @@ mod backup;
 mod create;
 mod delete;
 mod list;
+mod lock;
 mod rename;
 mod rescan;
 mod restore;
@@ -16,7 +17,7 @@ use synod_wallet_core::definition::MAX_DEFINITION_BYTES;
 use synod_wallet_offline::backup::MAX_VERSION_1_BYTES;
 
 pub(crate) use self::{
-    backup::*, create::*, delete::*, list::*, rename::*, rescan::*, restore::*, show::*,
+    backup::*, create::*, delete::*, list::*, lock::*, rename::*, rescan::*, restore::*, show::*,
     signer_key::*, unlock::*,
 };
 

@@ -1,4 +1,4 @@
-//! `/v1/wallets/{name}/webhooks`: subscriptions to a wallet's payments.
+//! `/v1/wallets/{name}/webhooks`: subscriptions to a wallet's events.
 
 mod deliveries;
 
@@ -23,12 +23,13 @@ use crate::{
 /// Ids stay below 2^53, so that JavaScript represents them exactly.
 const ID_BITS: u32 = 48;
 /// The kinds of objects that have events.
-const TOPICS: [&str; 4] = ["payment", "deposit", "withdrawal", "payout"];
+const TOPICS: [&str; 4] = ["deposit", "withdrawal", "payout", "payment"];
 
 pub(super) fn routes() -> OpenApiRouter<AppState> {
     OpenApiRouter::new()
         .routes(replayable(routes!(list, create)))
         .routes(routes!(delete))
+        .routes(routes!(deliveries::test))
         .routes(routes!(deliveries::list))
         .routes(routes!(deliveries::resend))
         .routes(routes!(deliveries::skip))
@@ -52,14 +53,14 @@ fn validate(body: AddWalletWebhook) -> Result<Webhook, ApiError> {
         .map_err(ApiError::internal)?;
     check_url(&body.url).map_err(invalid)?;
     check_signing_secret(&secret).map_err(invalid)?;
-    let topics = body.topics.unwrap_or_else(|| vec!["payment".to_owned()]);
+    let topics = body.topics;
     if !(1..=TOPICS.len()).contains(&topics.len())
         || !topics.iter().all(|topic| TOPICS.contains(&topic.as_str()))
     {
-        return Err(invalid(&format!(
-            "`topics` must list some of {}.",
-            TOPICS.join(", ")
-        )));
+        let detail = format!("`topics` must list some of {}.", TOPICS.join(", "));
+        return Err(invalid(&detail).with("field", "topics").with_hint(
+            r#"Send "topics": ["deposit", "withdrawal", "payout"], whose events say when to credit and when to refund. The topic `payment` reports single transactions."#,
+        ));
     }
     let random = getrandom::u64().map_err(ApiError::internal)?;
     Ok(Webhook {
@@ -76,8 +77,8 @@ fn validate(body: AddWalletWebhook) -> Result<Webhook, ApiError> {
 
 /// Add a webhook to a wallet
 ///
-/// The service posts an event to the URL whenever a payment of the wallet is seen, confirmed, final, unconfirmed, replaced,
-/// dropped or failed. Messages are stored, signed as Standard Webhooks specifies, posted in order, and retried until
+/// The service posts the account events of the `topics` to the URL, such as `deposit.settled` and `payout.cancelled`.
+/// Messages are stored, signed as Standard Webhooks specifies, posted in order, and retried until
 /// the response has a status of 2xx. A wallet has at most 10 webhooks.
 #[utoipa::path(
     post,

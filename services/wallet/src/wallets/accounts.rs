@@ -3,7 +3,9 @@
 use futures_util::future::BoxFuture;
 use serde_json::json;
 use synod_service::ApiError;
-use synod_wallet_hot::{explorer::Explorer, hot::Accounts, reads, store::Webhook};
+use synod_wallet_hot::{
+    explorer::Explorer, finality::Finality, hot::Accounts, reads, store::Webhook,
+};
 use synod_webhooks::{Batch, MAX_PENDING};
 
 use super::OpenWallet;
@@ -32,6 +34,17 @@ impl OpenWallet {
         Box::pin(async move {
             let finality = explorer.finality().await;
             self.refresh(explorer).await?;
+            self.record_accounts(explorer, finality).await
+        })
+    }
+
+    /// As [`Self::advance_accounts`], without a sync.
+    fn record_accounts<'a>(
+        &'a self,
+        explorer: &'a Explorer,
+        finality: Finality,
+    ) -> BoxFuture<'a, Result<(Accounts<'a>, bool), ApiError>> {
+        Box::pin(async move {
             let mut index = self.account_index.lock().await;
             let accounts = Accounts::new(&self.hot, explorer, finality)
                 .await
@@ -60,6 +73,24 @@ impl OpenWallet {
         self.accounts(explorer).await.map(drop)
     }
 
+    /// Queues the messages of what the service has committed. A wallet that follows the chain needs no sync for that.
+    pub(crate) async fn announce_commits(&self, explorer: &Explorer) -> Result<(), ApiError> {
+        // A payment is stored before its broadcast. That moment is worth no message.
+        self.hot.wait_for_spends().await;
+        if !self.is_refreshed().await {
+            return self.refresh_subscribers(explorer).await;
+        }
+        self.announce_changes(Some(explorer)).await;
+        if self.account_webhooks().await?.is_empty() {
+            return Ok(());
+        }
+        let finality = self.account_index.lock().await.finality();
+        match finality {
+            Some(finality) if self.record_accounts(explorer, finality).await?.1 => Ok(()),
+            _ => self.accounts(explorer).await.map(drop),
+        }
+    }
+
     async fn account_webhooks(&self) -> Result<Vec<Webhook>, ApiError> {
         if !self.has_webhooks() {
             return Ok(Vec::new());
@@ -77,7 +108,7 @@ impl OpenWallet {
     ) -> Result<(), ApiError> {
         while webhook.pending() < MAX_PENDING {
             let events = accounts
-                .events(webhook.account_sequence, PAGE)
+                .events(webhook.account_sequence, &[], PAGE)
                 .await
                 .map_err(of_hot)?;
             if events.is_empty() {

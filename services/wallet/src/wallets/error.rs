@@ -16,7 +16,7 @@ pub enum WalletsError {
     NotFound(String),
     /// The wallet was opened from a network's seed.
     #[error(
-        "wallet '{0}' belongs to its network and has no files: it needs no unlocking, and cannot be backed up, renamed or deleted"
+        "wallet '{0}' belongs to its network and has no files: it needs no unlocking, and cannot be locked, backed up, renamed or deleted"
     )]
     Seeded(String),
     /// The wallet has no keystore to unlock.

@@ -113,6 +113,11 @@ impl OpenWallet {
         Ok(())
     }
 
+    /// Waits for a refresh or scan that runs, and returns whether the last one was completed.
+    pub(super) async fn is_refreshed(&self) -> bool {
+        self.synced.lock().await.refreshed_at.is_some()
+    }
+
     /// Makes refreshes wait until the guard is dropped.
     ///
     /// Correctness: a sync that joined a full scan would start at the genesis block, and drop the blocks found so far.

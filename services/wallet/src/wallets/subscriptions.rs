@@ -73,7 +73,7 @@ impl OpenWallet {
             .collect();
         self.has_webhooks.store(true, Ordering::Relaxed);
         self.webhooks
-            .register(self.hot.name(), std::slice::from_ref(webhook));
+            .register(&self.hot, std::slice::from_ref(webhook));
         store
             .insert(webhook, &known, response)
             .await

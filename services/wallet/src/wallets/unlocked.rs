@@ -7,7 +7,7 @@ use std::{
 
 use synod_wallet_core::{bitcoin::bip32::Xpriv, keys::AccountKeys, keystore::KeystoreKey};
 
-use super::{OpenWallet, WalletsError};
+use super::{OpenWallet, Wallets, WalletsError};
 
 /// The longest time for which a wallet is unlocked where one is given; longer ones count as this (Core 28:
 /// `walletpassphrase`).
@@ -33,6 +33,26 @@ pub(super) fn current_keys(slot: &KeySlot) -> Option<UnlockedKeys> {
     let mut keys = slot.lock().unwrap_or_else(PoisonError::into_inner);
     keys.take_if(|keys| keys.until.is_some_and(|until| until <= Instant::now()));
     keys.clone()
+}
+
+impl Wallets {
+    /// Forgets the keys of a wallet, without opening it, and waits for the spends that are being signed.
+    pub(crate) async fn lock(&self, name: &str) -> Result<(), WalletsError> {
+        // A rename carries the keys outside the registry.
+        let moves = self.moves.read().await;
+        self.require_keystore(name).await?;
+        let mut registry = self.registry.lock().await;
+        if let Some(retained) = registry.retained.remove(name) {
+            *retained.keys.lock().unwrap_or_else(PoisonError::into_inner) = None;
+        }
+        let open = registry.open.get(name).map(|it| Arc::clone(&it.wallet));
+        if let Some(wallet) = open {
+            wallet.set_keys(None);
+            drop((registry, moves));
+            wallet.hot.wait_for_spends().await;
+        }
+        Ok(())
+    }
 }
 
 impl OpenWallet {

@@ -54,6 +54,8 @@ pub(crate) async fn deliver(wallets: Arc<Wallets>, blocked: Gauge, shutdown: Shu
 struct Deliveries {
     tasks: JoinSet<(Key, Option<Retry>)>,
     running: HashSet<Key>,
+    /// The running ones that may end without having seen their newest message.
+    overtaken: HashSet<Key>,
     retries: HashMap<Key, Retry>,
     /// The last [`blocked_seconds`] of each wallet.
     blocked: HashMap<String, i64>,
@@ -120,7 +122,23 @@ impl Deliveries {
                 blocked.set(self.blocked.values().copied().max().unwrap_or(0));
                 last_round = Instant::now();
             }
-            let _ = timeout(OPEN_POLL, wallets.webhooks.queued.notified()).await;
+            let _ = timeout(OPEN_POLL, self.wait_for_message(wallets)).await;
+        }
+    }
+
+    /// Waits until a message may be pending that no task will post.
+    async fn wait_for_message(&mut self, wallets: &Wallets) {
+        loop {
+            tokio::select! {
+                () = wallets.webhooks.queued.notified() => return,
+                Some(result) = self.tasks.join_next() => {
+                    let is_due = matches!(&result, Ok((key, None)) if self.overtaken.contains(key));
+                    self.finish(result);
+                    if is_due {
+                        return;
+                    }
+                }
+            }
         }
     }
 
@@ -139,6 +157,7 @@ impl Deliveries {
         for id in pending {
             let key = (wallet.hot().name().to_owned(), id);
             if !self.running.insert(key.clone()) {
+                self.overtaken.insert(key);
                 continue;
             }
             if self.tasks.len() >= MAX_CONCURRENT
@@ -165,6 +184,7 @@ impl Deliveries {
         match result {
             Ok((key, retry)) => {
                 self.running.remove(&key);
+                self.overtaken.remove(&key);
                 self.retries.extend(retry.map(|retry| (key, retry)));
             }
             Err(error) => tracing::error!(%error, "a webhook's delivery has stopped"),

@@ -38,7 +38,7 @@ class Books:
         cleanup.callback(self.server.shutdown)
 
     def subscribe(self, deployment, wallet):
-        body = {"url": f"http://127.0.0.1:{self.server.server_port}/{wallet}", "confirmations": 2}
+        body = {"url": f"http://127.0.0.1:{self.server.server_port}/{wallet}", "topics": ["payment"], "confirmations": 2}
         secret = deployment.call(f"wallets/{wallet}/webhooks", body)["secret"]
         self.secrets[wallet] = base64.b64decode(secret.removeprefix("whsec_"))
 

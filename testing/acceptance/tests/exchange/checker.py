@@ -9,6 +9,7 @@ import itertools
 import sqlite3
 
 from bitcoin.core import CBlock, CTransaction, b2lx
+from books import differences
 from embit.descriptor import Descriptor
 from network import PATIENCE_S, get, wait_for
 from payment_references import references
@@ -103,6 +104,8 @@ class Checker:
             with self.journal.checking("balance"):
                 self.check_states(wallet)
                 self.check_balance(wallet)
+        with self.journal.checking("events"):
+            self.check_events()
         with self.journal.checking("references"):
             self.check_references()
         self.check_explorer()
@@ -144,6 +147,13 @@ class Checker:
             txid, vout = deposit["id"].split(":")
             if txid in self.known and deposit.get("reference") != published[txid].get(bytes(self.known[txid].vout[int(vout)].scriptPubKey)):
                 self.journal.violation("wrong-reference", deposit)
+
+    def check_events(self):
+        def items(resource):
+            return self.deployment.items("hot", resource)
+
+        if found := differences(items("account-events"), items):
+            self.journal.violation("wrong-events", f"only the events or only the lists have {found}")
 
     def check_payment_id(self, spend):
         attempts = self.attempts(spend)

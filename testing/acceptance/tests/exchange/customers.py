@@ -8,6 +8,7 @@ import runpy
 import sqlite3
 import threading
 
+from books import differences
 from embit.script import address_to_scriptpubkey
 from network import ROOT, get, post
 from restoring import answer
@@ -181,3 +182,5 @@ class Customers:
                 self.journal.violation("wrong-payout", f"{amount_sat} sat are paid {count} times")
         if expected != (accounts := {name: self.exchange.balance_sat(name) for name in self.names}):
             self.journal.violation("wrong-accounts", f"{accounts} instead of {expected}")
+        if found := differences(self.hot.account_events(), lambda resource: self.hot.items(f"/{resource}")):
+            self.journal.violation("wrong-events", f"only the events or only the lists have {found}")

@@ -123,6 +123,7 @@ OMITTED_ROUTES = {
         "POST ~/coins/unfreeze", "POST ~/contracts/keys", "POST ~/contracts/secrets", "POST ~/labels", "PUT ~/labels", "POST ~/messages",
         "POST ~/rescan", "POST ~/reserves", "POST ~/reserves/private", "POST ~/signers/{fingerprint}/address", "POST ~/webhooks",
         "DELETE ~/webhooks/{id}", "POST ~/webhooks/{id}/deliveries/{sequence}/resend", "POST ~/webhooks/{id}/deliveries/{sequence}/skip",
+        "POST ~/webhooks/{id}/test", "POST ~/lock",
     ],
 }
 

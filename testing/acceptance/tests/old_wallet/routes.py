@@ -53,7 +53,10 @@ def accounts(run: Run) -> None:
     run.call("listAccountEvents", case="first read", **PAGE)
     run.call("listDeposits", case="first read", whole=True, **PAGE)
     run.call("listAccountEvents", **PAGE)
-    run.call("listDeposits", case="by address", address=run.call("listDeposits", **PAGE)["items"][0]["address"])
+    run.call("listAccountEvents", case="by type", type="deposit.dropped,payout.*", **PAGE)
+    deposit = run.call("listDeposits", **PAGE)["items"][0]
+    run.call("listDeposits", case="by address", address=deposit["address"])
+    run.call("getDeposit", deposit=deposit["id"])
     run.call("listWithdrawals", **PAGE)
     run.call("getWithdrawal", txid=run.call("listWithdrawals", case="by key", request_id=OLD_KEY)["items"][0]["txid"])
 
@@ -69,6 +72,7 @@ def addresses_and_labels(run: Run) -> None:
     run.call("unfreezeCoins", coins)
     run.call("revokeWalletToken", token_id=run.call("createWalletToken")["id"])
     run.call("listWalletTokens")
+    run.call("lockWallet")
     run.call("unlockWallet")
 
 
@@ -186,9 +190,10 @@ def stake_round(run: Run, key: dict[str, str]) -> None:
 
 def subscriptions(run: Run) -> None:
     # The service itself is the receiver, and refuses each message.
-    webhook = {"id": run.call("addWalletWebhook", {"url": f"{run.api.url}/receiver"}, whole=True)["id"]}
+    webhook = {"id": run.call("addWalletWebhook", {"url": f"{run.api.url}/receiver", "topics": ["payment"]}, whole=True)["id"]}
     run.call("createPayment", payment(), case="with a webhook")
     run.call("listWalletWebhooks")
+    run.call("testWalletWebhook", **webhook)
     wait_for("a delivery", lambda: run.prepare("listWalletWebhookDeliveries", **webhook)["items"])
     oldest = run.call("listWalletWebhookDeliveries", **webhook)["items"][-1]
     for name in "skipWalletWebhookDelivery", "resendWalletWebhookDelivery":

@@ -20,7 +20,7 @@ MANUAL = ("--preset", "regtest", "--nodes", "1", "--mine", "manual")
 def service(folder: Path) -> None:
     with kept_network(folder / "net", *MANUAL, "--wallet", "shop=1btc") as network:
         shop = network.control.wallet("shop")
-        shop.add_webhook(absent_receiver())
+        shop.add_webhook(absent_receiver(), topics=["payment"])
 
         def queue(key: str) -> int:
             return shop.call("POST", "/payouts", {"address": SOMEBODY, "amount_sat": PAYOUTS[key]}, key)["id"]

@@ -101,7 +101,7 @@ async fn a_withdrawal_keeps_its_identity_through_refused_and_accepted_bumps() {
     let client = reader.running.client();
     let url = format!("{}/receiver", reader.running.url);
     let webhook = client
-        .add_webhook("faucet", &url, Some(1))
+        .add_webhook("faucet", &url, &["payment"], Some(1))
         .await
         .expect("added");
     let mut body = json!(payment(300_000));
@@ -309,6 +309,52 @@ async fn under_an_engine_with_finality_no_number_of_blocks_settles_or_cancels() 
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn outgoing_money_settles_with_a_deposit_of_its_block_and_stays_confirmed() {
+    const SETTLED: &str = "withdrawal.settled deposit.settled payout.settled";
+    for has_finality in [false, true] {
+        let mut reader = match has_finality {
+            true => Reader::with_finality().await,
+            false => Reader::start().await,
+        };
+        let (client, id) = (reader.running.client(), reader.pay().await);
+        let own = client.new_address("faucet", None).await.expect("issued");
+        let body = json!({"address": own.address, "amount_sat": 50_000});
+        call(&reader.running, "faucet/payouts", "payout", Some(body)).await;
+        client.flush_payouts("faucet").await.expect("a batch");
+        reader.mine(1);
+        assert_eq!(
+            reader.events().await,
+            SETTLED.replace("settled", "confirmed")
+        );
+        reader.mine(if has_finality { 10 } else { 4 });
+        assert_eq!(reader.events().await, "");
+        assert!(!reader.withdrawal(id).await.is_settled);
+        match has_finality {
+            true => reader.finalize(),
+            false => reader.mine(1),
+        }
+        assert_eq!(reader.events().await, SETTLED);
+        let withdrawal = reader.withdrawal(id).await;
+        assert_eq!(
+            (withdrawal.state, withdrawal.is_settled),
+            (State::Confirmed, true)
+        );
+        reader.mine(1);
+        assert_eq!(reader.events().await, "");
+        if !has_finality {
+            reader.running.mock.reorganize(7);
+            assert_eq!(reader.events().await, SETTLED.replace("settled", "pending"));
+            reader.mine(6);
+            assert_eq!(
+                reader.events().await,
+                "withdrawal.confirmed withdrawal.settled deposit.settled payout.confirmed payout.settled"
+            );
+        }
+        reader.running.stop().await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn only_a_working_esplora_server_that_names_no_engine_makes_blocks_count() {
     for (is_plain, broken, expected) in [
         (true, None, Some(false)),
@@ -450,7 +496,7 @@ async fn only_superseded_events_expire() {
     reader.cursor = None;
     assert_eq!(
         reader.events().await,
-        "deposit.settled withdrawal.confirmed"
+        "deposit.settled withdrawal.confirmed withdrawal.settled"
     );
     reader.running.stop().await;
 }

@@ -168,7 +168,7 @@ async fn a_backlog_reports_the_end_of_an_earlier_deposit_before_new_ones() {
         let accounts = Accounts::new(&test.wallet, &test.explorer, test.explorer.finality().await);
         let accounts = accounts.await.unwrap();
         AccountIndex::default().update(accounts).await.unwrap();
-        accounts.events(after, 1000).await.unwrap()
+        accounts.events(after, &[], 1000).await.unwrap()
     };
     let (after, _) = read(0).await.pop().unwrap();
     test.mock.take_back(taken_back);

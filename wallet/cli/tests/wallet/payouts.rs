@@ -515,7 +515,7 @@ async fn the_webhook_message_of_a_batch_has_the_payment_id_of_its_payouts() {
     // The service responds to this path with 404, so the message stays pending.
     let url = format!("{}/receiver", running.url);
     let id = client
-        .add_webhook("faucet", &url, Some(1))
+        .add_webhook("faucet", &url, &["payment"], Some(1))
         .await
         .expect("added")
         .id;

@@ -95,7 +95,7 @@ async fn a_settled_deposit_follows_a_shorter_chain_only_after_a_rescan() {
 async fn a_webhook_hears_of_what_settles_within_one_sync_and_of_nothing_older() {
     let (running, address) = funded().await;
     settle(&running.mock, &address);
-    let webhook = json!({"url": format!("{}/receiver", running.url), "confirmations": 8});
+    let webhook = json!({"url": format!("{}/receiver", running.url), "topics": ["payment"], "confirmations": 8});
     let id = ok(&running, "webhooks", Some(webhook)).await["id"].take();
     let deliveries = format!("webhooks/{id}/deliveries");
     for expected in 1..=2 {

@@ -3,25 +3,22 @@
 //! [`Accounts`] derives each state from the wallet. [`AccountIndex`] finds the objects whose state may have changed, and
 //! records an event for each that has.
 
+mod deposit;
 mod index;
 mod withdrawal;
 
 use synod_api::wallet::{
     AccountEvent, Deposit, DepositPage, DepositState, WithdrawalPage, WithdrawalState,
 };
-use synod_wallet_core::{
-    NETWORK,
-    bitcoin::{Address, OutPoint},
-    wallet::Location,
-};
+use synod_wallet_core::{bitcoin::OutPoint, wallet::Location};
 
 pub use self::index::AccountIndex;
 use super::{HotError, HotWallet};
 use crate::{
     explorer::Explorer,
     finality::Finality,
-    responses::{amount, count, txid_hex},
-    store::accounts::{AccountFilter, AccountStore, Entry, Kind, name},
+    responses::count,
+    store::accounts::{AccountFilter, AccountStore, Entry, Kind},
 };
 
 /// The deposits, withdrawals and events of a synced wallet.
@@ -57,16 +54,25 @@ impl<'a> Accounts<'a> {
         filter: &AccountFilter<DepositState>,
     ) -> Result<DepositPage, HotError> {
         let (entries, next_cursor) = self.store().entries(Kind::Deposit, filter).await?;
-        self.prefetch(&entries).await?;
+        let mut found = self.derive_deposits(&entries).await?;
         let mut page = DepositPage::default();
-        for entry in entries {
-            page.items.extend(self.deposit(&entry).await?);
-        }
+        page.items
+            .extend(entries.iter().filter_map(|it| found.remove(&it.position)));
         // A state may have changed since the index was updated.
         page.items
             .retain(|it| filter.state.is_none_or(|state| state == it.state));
         page.next_cursor = next_cursor;
         Ok(page)
+    }
+
+    /// Returns an indexed deposit.
+    pub async fn deposit(self, id: OutPoint) -> Result<Option<Deposit>, HotError> {
+        let entry = self.store().find(Kind::Deposit, &id.to_string()).await?;
+        Ok(self
+            .derive_deposits(entry.as_slice())
+            .await?
+            .into_values()
+            .next())
     }
 
     /// Lists the indexed withdrawals, newest first.
@@ -75,11 +81,14 @@ impl<'a> Accounts<'a> {
         filter: &AccountFilter<WithdrawalState>,
     ) -> Result<WithdrawalPage, HotError> {
         let (entries, next_cursor) = self.store().entries(Kind::Withdrawal, filter).await?;
-        self.prefetch(&entries).await?;
+        let txids = Vec::from_iter(entries.iter().filter_map(Entry::txid));
+        let mut found = self.derive_withdrawals(&txids).await?;
         let mut page = WithdrawalPage::default();
-        for entry in entries {
-            page.items.extend(self.withdrawal(entry.parse_id()?).await?);
-        }
+        page.items.extend(
+            txids
+                .iter()
+                .filter_map(|it| Some(found.remove(it)?.withdrawal)),
+        );
         page.items
             .retain(|it| filter.state.is_none_or(|state| state == it.state));
         page.next_cursor = next_cursor;
@@ -91,16 +100,17 @@ impl<'a> Accounts<'a> {
         Ok(self.store().find_sequence(id).await?)
     }
 
-    /// Returns the events after a sequence number, each with its own sequence number.
+    /// Returns the events after a sequence number, each with its own sequence number: those of some types, or all without any.
     ///
     /// A deposit that was stored without a label gets the present one of its address, as when labels are imported after a
     /// restore. A label causes no event of its own, because an application could credit that deposit again.
     pub async fn events(
         self,
         after: i64,
+        types: &[&str],
         limit: usize,
     ) -> Result<Vec<(i64, AccountEvent)>, HotError> {
-        let mut events = self.store().events(after, count(limit)).await?;
+        let mut events = self.store().events(after, types, count(limit)).await?;
         let deposits = events.iter_mut().filter_map(|(_, it)| it.deposit.as_mut());
         let unlabelled = Vec::from_iter(deposits.filter(|it| it.label.is_none()));
         if !unlabelled.is_empty() {
@@ -111,70 +121,6 @@ impl<'a> Accounts<'a> {
             }
         }
         Ok(events)
-    }
-
-    async fn prefetch(self, entries: &[Entry]) -> Result<(), HotError> {
-        let txids = Vec::from_iter(entries.iter().filter_map(Entry::txid));
-        self.hot.prefetch(&txids).await
-    }
-
-    async fn deposit(self, entry: &Entry) -> Result<Option<Deposit>, HotError> {
-        let outpoint: OutPoint = entry.parse_id()?;
-        let (txids, is_reported) = ([outpoint.txid], entry.reported.state.is_some());
-        let was_settled = entry.reported.state == Some(name(DepositState::Settled));
-        let found = self.hot.read_about(&txids, |wallet| {
-            let output = wallet.own_output(outpoint)?;
-            let is_change = wallet.is_change(&output.script_pubkey);
-            let location = match wallet.deposit(outpoint) {
-                Some(_) => wallet.network_location(outpoint.txid)?,
-                // This output was reported as a deposit to a change address, but it is now known or suspected to be the wallet's
-                // own change.
-                None if is_change && is_reported => Location::Gone,
-                None => return None,
-            };
-            let mut deposit = Deposit::default();
-            deposit.id = outpoint.to_string();
-            deposit.state = self.stage(wallet.height(), location)?;
-            deposit.address = Address::from_script(&output.script_pubkey, NETWORK)
-                .ok()?
-                .to_string();
-            deposit.amount_sat = amount(output.value.to_sat()).ok()?;
-            deposit.reference = wallet.reference(outpoint).map(|it| it.to_string());
-            deposit.immature = wallet.is_immature(outpoint);
-            if let Location::Block(height) = location {
-                deposit.confirmations = confirmations(wallet.height(), height);
-                deposit.is_final = Some(height) <= self.finality.height;
-                let counted = self.finality.or_counted();
-                if was_settled && counted.is_irreversible(height, wallet.height()) {
-                    deposit.state = DepositState::Settled;
-                } else if deposit.immature {
-                    deposit.state = DepositState::Confirmed;
-                }
-            }
-            Some((deposit, wallet.find_progress(outpoint.txid)?, is_change))
-        });
-        let Some((mut deposit, progress, is_change)) = found.await? else {
-            return Ok(None);
-        };
-        // In a restored wallet, this may be the change of a lost spend. The entry stays open, so that a real deposit is reported
-        // after the reconciliation.
-        if is_change && !is_reported && self.hot.restore().await?.lacks_requests() {
-            return Ok(None);
-        }
-        let seen_at = self.hot.network_time(outpoint.txid).await?;
-        deposit.first_seen_at = seen_at.or(progress.time);
-        deposit.payment_id = Some(txid_hex(outpoint.txid));
-        if !progress.conflicts.is_empty() {
-            let locked = self.hot.lock_about(&txids).await?;
-            let wallet = locked.wallet();
-            let first = self.hot.payment_id(wallet, outpoint.txid).await?;
-            deposit.payment_id = Some(txid_hex(first));
-            let time = wallet.find_progress(first).and_then(|it| it.time);
-            let seen_at = self.hot.network_time(first).await?;
-            deposit.first_seen_at = seen_at.or(time).or(deposit.first_seen_at);
-        }
-        deposit.label = self.hot.label(&deposit.address).await?;
-        Ok(Some(deposit))
     }
 
     /// Returns the state that deposits in a transaction have; `None` if it has not reached the network.
@@ -192,8 +138,4 @@ impl<'a> Accounts<'a> {
     fn store(self) -> AccountStore<'a> {
         AccountStore(&self.hot.store)
     }
-}
-
-fn confirmations(tip: u32, height: u32) -> u32 {
-    tip.saturating_sub(height) + 1
 }

@@ -1,20 +1,27 @@
-//! The index of deposits, withdrawals and payouts, and their events.
+//! The index of deposits, withdrawals and payouts.
 
 use std::collections::HashMap;
 
 use serde::Serialize;
 use serde_json::json;
 use sqlx::{QueryBuilder, Row, Sqlite, SqliteConnection, sqlite::SqliteRow};
-use synod_api::wallet::{AccountEvent, DepositState};
-use synod_wallet_core::bitcoin::{Txid, hashes::Hash as _};
+use synod_api::wallet::DepositState;
+use synod_wallet_core::bitcoin::{Txid, hex::DisplayHex as _};
 
 use super::{
     Store, StoreError,
-    row::{hash, signed, txid_list, variant},
+    row::{hash, txid_list, variant},
 };
 
-/// How long an event is kept after the next one of its object, in seconds (30 days).
-const RETENTION: i64 = 30 * 24 * 3600;
+/// Begins a query of entries.
+macro_rules! select {
+    ($rest:literal) => {
+        concat!(
+            "SELECT *, (kind, position) IN (SELECT kind, entry FROM withheld_entries) AS is_withheld FROM account_entries AS entry ",
+            $rest
+        )
+    };
+}
 
 /// What an entry represents.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, serde::Deserialize)]
@@ -31,7 +38,7 @@ pub(crate) struct Snapshot {
     pub(crate) state: Option<String>,
     pub(crate) txid: Option<String>,
     pub(crate) reference: Option<String>,
-    /// Whether a payout is held, or a deposit immature.
+    /// Whether a payout is held, a deposit is immature, or a confirmed withdrawal or payout is not settled.
     pub(crate) is_waiting: bool,
 }
 
@@ -42,6 +49,8 @@ pub(crate) struct Entry {
     pub(crate) kind: Kind,
     pub(crate) id: String,
     pub(crate) reported: Snapshot,
+    /// Whether a restore has held back the event of that snapshot.
+    pub(crate) is_withheld: bool,
 }
 
 /// What the states of a transaction's objects depend on.
@@ -61,17 +70,6 @@ pub(crate) struct Discovery {
     pub(crate) reopens_cancelled: bool,
     /// The number of the last payment that it covers.
     pub(crate) last_payment: i64,
-}
-
-/// The result of deriving an entry's state.
-#[derive(Debug)]
-pub(crate) struct Revision {
-    pub(crate) position: i64,
-    pub(crate) snapshot: Snapshot,
-    pub(crate) is_open: bool,
-    /// Whether it is a cancelled withdrawal that no node ever had.
-    pub(crate) is_refused: bool,
-    pub(crate) event: Option<AccountEvent>,
 }
 
 /// Which entries of one kind are listed.
@@ -137,53 +135,41 @@ impl AccountStore<'_> {
         Ok(())
     }
 
-    /// Adds the payouts that are not indexed.
-    pub(crate) async fn index_payouts(self) -> Result<(), StoreError> {
-        let statements = "INSERT OR IGNORE INTO account_entries (kind, id) \
+    /// Opens the payouts that are not indexed, and the withheld entries of the kinds that are `released`.
+    pub(crate) async fn open_due(self, released: &[Kind]) -> Result<(), StoreError> {
+        let statements = "UPDATE account_entries SET is_open = 1 WHERE NOT is_open \
+             AND position IN (SELECT entry FROM withheld_entries WHERE kind IN (SELECT value FROM json_each(?))); \
+             INSERT OR IGNORE INTO account_entries (kind, id) \
              SELECT 'payout', id FROM payouts WHERE id > (SELECT payout FROM account_progress) ORDER BY id; \
              UPDATE account_progress SET payout = (SELECT max(id) FROM payouts) WHERE payout < (SELECT max(id) FROM payouts)";
-        self.0
-            .write_unversioned(async |connection| {
-                sqlx::query(statements).execute(connection).await?;
-                Ok(())
-            })
-            .await
+        let query = sqlx::query(statements).bind(json!(released).to_string());
+        self.0.run(query).await.map(drop)
     }
 
     /// Opens entries, in one commit with the marks that caused that.
     pub(crate) async fn open(self, found: &Discovery) -> Result<(), StoreError> {
-        const OPEN: &str = "INSERT INTO account_entries (kind, id) VALUES (?, ?) ON CONFLICT DO UPDATE SET is_open = 1 WHERE NOT is_open";
-        const MARK: &str = "REPLACE INTO account_transactions (txid, stage, involvement) VALUES (?, ?, ?); \
-             UPDATE account_entries SET is_open = 1 WHERE txid = ?";
-        const FINISH: &str = "UPDATE account_progress SET payment = ?1 WHERE payment < ?1; \
+        let statements = "INSERT INTO account_entries (kind, id) SELECT value ->> 0, value ->> 1 FROM json_each(?1) WHERE true \
+             ON CONFLICT DO UPDATE SET is_open = 1 WHERE NOT is_open; \
+             REPLACE INTO account_transactions (txid, stage, involvement) SELECT unhex(value ->> 0), value ->> 1, value ->> 2 FROM json_each(?2); \
+             UPDATE account_entries INDEXED BY account_entries_by_txid SET is_open = 1 WHERE txid IN (SELECT value ->> 3 FROM json_each(?2)); \
+             UPDATE account_progress SET payment = ?3 WHERE payment < ?3; \
              UPDATE account_entries INDEXED BY revivable_withdrawals SET is_open = 1 \
-             WHERE ?2 AND kind = 'withdrawal' AND state = 'cancelled' AND NOT is_refused";
-        self.0
-            .write_unversioned(async |connection| {
-                for (kind, id) in &found.entries {
-                    sqlx::query(OPEN)
-                        .bind(name(kind))
-                        .bind(id)
-                        .execute(&mut *connection)
-                        .await?;
-                }
-                for (txid, mark) in &found.marks {
-                    sqlx::query(MARK)
-                        .bind(txid.to_byte_array().to_vec())
-                        .bind(json!(mark.stage).to_string())
-                        .bind(mark.involvement)
-                        .bind(txid.to_string())
-                        .execute(&mut *connection)
-                        .await?;
-                }
-                sqlx::query(FINISH)
-                    .bind(found.last_payment)
-                    .bind(found.reopens_cancelled)
-                    .execute(connection)
-                    .await?;
-                Ok(())
-            })
-            .await
+             WHERE ?4 AND kind = 'withdrawal' AND state = 'cancelled' AND NOT is_refused";
+        let marks = Vec::from_iter(found.marks.iter().map(|(txid, mark)| {
+            let (stored, stage) = (txid[..].to_lower_hex_string(), json!(mark.stage));
+            (
+                stored,
+                stage.to_string(),
+                mark.involvement,
+                txid.to_string(),
+            )
+        }));
+        let query = sqlx::query(statements)
+            .bind(json!(found.entries).to_string())
+            .bind(json!(marks).to_string())
+            .bind(found.last_payment)
+            .bind(found.reopens_cancelled);
+        self.0.run(query).await.map(drop)
     }
 
     /// Opens the withdrawals whose current attempt is one of these.
@@ -205,9 +191,11 @@ impl AccountStore<'_> {
         limit: u32,
         is_unchanged: bool,
     ) -> Result<Vec<Entry>, StoreError> {
-        let query = "SELECT * FROM account_entries AS entry INDEXED BY open_account_entries WHERE is_open AND position > ? \
+        let query = select!(
+            "INDEXED BY open_account_entries WHERE is_open AND position > ? \
              AND NOT (state IS 'queued' AND (SELECT stage FROM payouts WHERE id = CAST(entry.id AS INTEGER) AND (hold IS NOT NULL) = is_waiting) IS 'queued') \
-             AND NOT (? AND coalesce(state, '') IN ('draft', 'pending', 'suspended')) ORDER BY position LIMIT ?";
+             AND NOT (? AND coalesce(state, '') IN ('draft', 'pending', 'suspended') AND NOT is_withheld) ORDER BY position LIMIT ?"
+        );
         let rows = sqlx::query(query)
             .bind(after)
             .bind(is_unchanged)
@@ -223,7 +211,7 @@ impl AccountStore<'_> {
         kind: Kind,
         filter: &AccountFilter<S>,
     ) -> Result<(Vec<Entry>, Option<String>), StoreError> {
-        let mut query = QueryBuilder::<Sqlite>::new("SELECT * FROM account_entries WHERE kind = ");
+        let mut query = QueryBuilder::<Sqlite>::new(select!("WHERE kind = "));
         query.push_bind(name(kind));
         query
             .push(" AND position <= ")
@@ -251,6 +239,16 @@ impl AccountStore<'_> {
         Ok((entries, next))
     }
 
+    /// Returns the entry of an object.
+    pub(crate) async fn find(self, kind: Kind, id: &str) -> Result<Option<Entry>, StoreError> {
+        let query = sqlx::query(select!("WHERE kind = ? AND id = ?"));
+        let query = query.bind(name(kind)).bind(id);
+        let row = query
+            .fetch_optional(&mut *self.0.connection().await?)
+            .await?;
+        row.as_ref().map(read_entry).transpose()
+    }
+
     /// Returns one payout of each batch that is signed and not confirmed, oldest first.
     pub(crate) async fn unfinished_batches(self) -> Result<Vec<i64>, StoreError> {
         let query = "SELECT min(payouts.id) FROM account_entries AS entry JOIN payouts ON payouts.id = CAST(entry.id AS INTEGER) \
@@ -261,99 +259,15 @@ impl AccountStore<'_> {
             .await?)
     }
 
-    /// Stores events in one commit with the states that they report, and deletes the expired ones.
-    pub(crate) async fn revise(self, revisions: &[Revision], now: u64) -> Result<(), StoreError> {
-        let now = signed("account_events", "superseded_at", now)?;
-        self.0
-            .write_unversioned(async |connection| {
-                for revision in revisions {
-                    revise(connection, revision, now).await?;
-                }
-                sqlx::query("DELETE FROM account_events WHERE superseded_at < ?")
-                    .bind(now - RETENTION)
-                    .execute(connection)
-                    .await?;
-                Ok(())
-            })
-            .await
-    }
-
     /// Returns whether the last event of a withdrawal has reported it as cancelled.
     pub(crate) async fn is_reported_cancelled(self, id: Txid) -> Result<bool, StoreError> {
         let query = "SELECT EXISTS (SELECT 1 FROM account_entries WHERE kind = 'withdrawal' AND id = ? AND +state = 'cancelled')";
         let query = sqlx::query_scalar(query).bind(id.to_string());
         Ok(query.fetch_one(&mut *self.0.connection().await?).await?)
     }
-
-    /// Returns the sequence number of an event.
-    pub(crate) async fn find_sequence(self, id: &str) -> Result<Option<i64>, StoreError> {
-        let query = sqlx::query_scalar("SELECT sequence FROM account_events WHERE id = ?").bind(id);
-        Ok(query
-            .fetch_optional(&mut *self.0.connection().await?)
-            .await?)
-    }
-
-    /// Returns the events after a sequence number, each with its own.
-    pub(crate) async fn events(
-        self,
-        after: i64,
-        limit: u32,
-    ) -> Result<Vec<(i64, AccountEvent)>, StoreError> {
-        let query = "SELECT sequence, id, body FROM account_events WHERE sequence > ? ORDER BY sequence LIMIT ?";
-        let rows: Vec<(i64, String, String)> = sqlx::query_as(query)
-            .bind(after)
-            .bind(limit)
-            .fetch_all(&mut *self.0.connection().await?)
-            .await?;
-        let mut events = Vec::new();
-        for (sequence, id, body) in rows {
-            let mut event: AccountEvent =
-                serde_json::from_str(&body).map_err(|_| broken("account_events", "body"))?;
-            event.id = id;
-            events.push((sequence, event));
-        }
-        Ok(events)
-    }
 }
 
-async fn revise(
-    connection: &mut SqliteConnection,
-    revision: &Revision,
-    now: i64,
-) -> Result<(), StoreError> {
-    let update = "UPDATE account_entries SET state = ?, txid = ?, reference = ?, is_waiting = ?, is_open = ?, is_refused = ? \
-         WHERE position = ? AND is_open";
-    let append = "UPDATE account_events SET superseded_at = ? WHERE entry = ? AND superseded_at IS NULL; \
-         INSERT INTO account_events (entry, body) VALUES (?, ?)";
-    let Revision {
-        position, snapshot, ..
-    } = revision;
-    let updated = sqlx::query(update)
-        .bind(&snapshot.state)
-        .bind(&snapshot.txid)
-        .bind(&snapshot.reference)
-        .bind(snapshot.is_waiting)
-        .bind(revision.is_open)
-        .bind(revision.is_refused)
-        .bind(position)
-        .execute(&mut *connection)
-        .await?;
-    // `close_withdrawal` may have closed the entry since it was read.
-    if let Some(event) = &revision.event
-        && updated.rows_affected() == 1
-    {
-        sqlx::query(append)
-            .bind(now)
-            .bind(position)
-            .bind(position)
-            .bind(json!(event).to_string())
-            .execute(connection)
-            .await?;
-    }
-    Ok(())
-}
-
-/// Ends the events of a withdrawal that was found to be a batch or the retry of another, and lets them expire.
+/// Removes a withdrawal that was found to be a batch or the retry of another. Its events are no longer listed, and expire.
 ///
 /// Correctness: an entry with a key is another order, which the transaction only seemed to pay. It must still report its end.
 pub(super) async fn close_withdrawal(
@@ -361,15 +275,21 @@ pub(super) async fn close_withdrawal(
     txid: Txid,
     now: i64,
 ) -> Result<(), StoreError> {
-    let statements = "UPDATE account_events SET superseded_at = ? WHERE superseded_at IS NULL \
-         AND entry IN (SELECT position FROM account_entries WHERE kind = 'withdrawal' AND txid = ? AND +reference IS NULL); \
-         UPDATE account_entries SET is_open = 0, state = NULL, txid = NULL WHERE kind = 'withdrawal' AND txid = ? AND +reference IS NULL";
-    sqlx::query(statements)
-        .bind(now)
-        .bind(txid.to_string())
-        .bind(txid.to_string())
-        .execute(connection)
-        .await?;
+    macro_rules! closed {
+        () => {
+            "(SELECT position FROM account_entries WHERE (txid = ?1 AND +kind = 'withdrawal' OR kind = 'withdrawal' AND id = ?1) AND +reference IS NULL)"
+        };
+    }
+    let statements = concat!(
+        "UPDATE account_events SET superseded_at = ?2 WHERE superseded_at IS NULL AND entry IN ",
+        closed!(),
+        "; DELETE FROM withheld_entries WHERE kind = 'withdrawal' AND entry IN ",
+        closed!(),
+        "; UPDATE account_entries SET is_open = 0, state = NULL, txid = NULL WHERE position IN ",
+        closed!()
+    );
+    let query = sqlx::query(statements).bind(txid.to_string()).bind(now);
+    query.execute(connection).await?;
     Ok(())
 }
 
@@ -384,6 +304,7 @@ fn read_entry(row: &SqliteRow) -> Result<Entry, StoreError> {
             reference: row.try_get("reference")?,
             is_waiting: row.try_get("is_waiting")?,
         },
+        is_withheld: row.try_get("is_withheld")?,
     })
 }
 
@@ -399,6 +320,6 @@ impl Entry {
     }
 }
 
-fn broken(table: &'static str, what: &'static str) -> StoreError {
+pub(super) fn broken(table: &'static str, what: &'static str) -> StoreError {
     StoreError::Broken { table, what }
 }

@@ -3,7 +3,10 @@
 use std::{
     ops::RangeInclusive,
     path::Path,
-    sync::atomic::{AtomicBool, AtomicI64, Ordering::Relaxed},
+    sync::{
+        Arc, OnceLock,
+        atomic::{AtomicBool, AtomicI64, Ordering::Relaxed},
+    },
 };
 
 use futures_util::future::BoxFuture;
@@ -14,7 +17,7 @@ use sqlx::{
 };
 use synod_schema::WalLimit;
 use synod_wallet_rules::witness::Version;
-use tokio::sync::Mutex;
+use tokio::sync::{Mutex, Notify};
 
 use super::{Batch, Store, StoreError, wal};
 use crate::marker::Marker;
@@ -33,6 +36,10 @@ pub(super) struct Writer {
     changed_rows: AtomicI64,
     /// Whether the last transaction was committed. SQLite also counts the rows of one that was rolled back.
     is_counted: AtomicBool,
+    /// Whether a commit has changed a row since [`Store::take_change`].
+    has_change: AtomicBool,
+    /// Is notified of each such commit.
+    listener: OnceLock<Arc<Notify>>,
 }
 
 #[derive(Debug)]
@@ -53,6 +60,8 @@ impl Writer {
             }),
             changed_rows: AtomicI64::new(0),
             is_counted: AtomicBool::new(false),
+            has_change: AtomicBool::new(false),
+            listener: OnceLock::new(),
         }
     }
 
@@ -100,12 +109,24 @@ impl Writer {
                 database,
                 generation,
             });
+            self.has_change.store(true, Relaxed);
+            self.listener.get().inspect(|it| it.notify_one());
         }
         Ok(revision)
     }
 }
 
 impl Store {
+    /// Has a listener notified after each commit that changes a row.
+    pub(super) fn notify_changes(&self, listener: &Arc<Notify>) {
+        self.writer.listener.get_or_init(|| Arc::clone(listener));
+    }
+
+    /// Returns whether there was such a commit since the last call.
+    pub(super) fn take_change(&self) -> bool {
+        self.writer.has_change.swap(false, Relaxed)
+    }
+
     async fn begin<'c>(
         &self,
         connection: &'c mut SqliteConnection,

@@ -84,6 +84,9 @@ impl Store {
     }
 
     pub(crate) async fn find_listed(&self, txid: Txid) -> Result<Option<Listed>, StoreError> {
+        if let Some(listed) = super::preload::find(|it| it.listed.get(&txid)) {
+            return Ok(Some(listed));
+        }
         let query = "SELECT position, txid, draft FROM payment_list WHERE txid = ?";
         let row = sqlx::query(query).bind(txid.to_byte_array().to_vec());
         let row = row.fetch_optional(&mut *self.connection().await?).await?;

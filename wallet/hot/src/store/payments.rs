@@ -17,7 +17,7 @@ use synod_wallet_core::{
 use super::{
     Batch, Store, StoreError, StoredResponse,
     accounts::name,
-    payment_list, requests,
+    payment_list, preload, requests,
     row::{hash, signed, txid_list, unsigned, variant},
 };
 use crate::{
@@ -230,8 +230,23 @@ impl Store {
 
     /// Returns the attempts of a stored request, oldest first.
     pub(crate) async fn attempts(&self, request: &Request) -> Result<Vec<PaymentRow>, StoreError> {
+        if let Some(rows) = preload::find(|it| it.attempts.get(&request.number)) {
+            return Ok(rows);
+        }
         let query = sqlx::query(select!("WHERE request = ? ORDER BY id"));
         self.fetch_payments(query.bind(request.number)).await
+    }
+
+    /// Returns all attempts of the requests that have some transactions, oldest first.
+    pub(crate) async fn attempts_beside(
+        &self,
+        txids: &[Txid],
+    ) -> Result<Vec<PaymentRow>, StoreError> {
+        let query = select!(
+            "WHERE request IN (SELECT request FROM payments WHERE txid IN (SELECT unhex(value) FROM json_each(?))) ORDER BY +id"
+        );
+        self.fetch_payments(sqlx::query(query).bind(txid_list(txids)))
+            .await
     }
 
     /// Returns the attempts of all requests with a key.
@@ -242,6 +257,9 @@ impl Store {
 
     /// Returns the payments with a txid, newest first: one, or several if the same PSBT was created again.
     pub(crate) async fn payments_of(&self, txid: Txid) -> Result<Vec<PaymentRow>, StoreError> {
+        if let Some(rows) = preload::find(|it| it.payments.get(&txid)) {
+            return Ok(rows);
+        }
         let query = sqlx::query(select!("WHERE txid = ? ORDER BY id DESC LIMIT 100"));
         self.fetch_payments(query.bind(&txid[..])).await
     }

@@ -215,5 +215,10 @@ pub(super) static SCHEMA: Schema = Schema::new(
             "witness",
             include_str!("../../../../migrations/wallet/0042_witness.sql"),
         ),
+        (
+            43,
+            "settled",
+            include_str!("../../../../migrations/wallet/0043_settled.sql"),
+        ),
     ],
 );

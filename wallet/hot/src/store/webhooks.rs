@@ -1,6 +1,6 @@
 //! A wallet's webhooks, what each was last sent, and their outbox.
 
-use std::collections::HashMap;
+use std::{collections::HashMap, sync::Arc};
 
 use sqlx::{Row, SqliteConnection, sqlite::SqliteRow};
 use synod_wallet_core::{
@@ -8,6 +8,7 @@ use synod_wallet_core::{
     wallet::Location,
 };
 use synod_webhooks::{Attempt, LOG_LENGTH, NewMessage, Outcome, WebhookMessage};
+use tokio::sync::Notify;
 
 use super::{
     Store, StoreError, StoredResponse,
@@ -82,6 +83,16 @@ pub struct WebhookStore<'a>(pub(crate) &'a Store);
 /// # Errors
 /// When a row is broken or SQLite fails; nothing is changed then.
 impl WebhookStore<'_> {
+    /// Has a listener notified after each commit of this process that changes the wallet's database, and so may need a message.
+    pub fn notify_changes(self, listener: &Arc<Notify>) {
+        self.0.notify_changes(listener);
+    }
+
+    /// Returns whether there was such a commit since the last call.
+    pub fn take_change(self) -> bool {
+        self.0.take_change()
+    }
+
     /// Lists the webhooks by id.
     pub async fn list(self) -> Result<Vec<Webhook>, StoreError> {
         let rows = sqlx::query("SELECT * FROM webhooks ORDER BY id")

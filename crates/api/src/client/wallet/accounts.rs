@@ -3,7 +3,7 @@
 use super::WalletClient;
 use crate::HashHex;
 use crate::client::ClientError;
-use crate::wallet::{AccountEventPage, DepositPage, Withdrawal, WithdrawalPage};
+use crate::wallet::{AccountEventPage, Deposit, DepositPage, Withdrawal, WithdrawalPage};
 
 /// # Errors
 /// Each request fails with the service's problem document, or with a transport error.
@@ -16,6 +16,12 @@ impl WalletClient {
     ) -> Result<DepositPage, ClientError> {
         let path = ["v1", "wallets", name, "deposits"];
         self.http.json(self.http.get(&path, query)).await
+    }
+
+    /// Reads the deposit with the id `TXID:VOUT`.
+    pub async fn deposit(&self, name: &str, id: &str) -> Result<Deposit, ClientError> {
+        let path = ["v1", "wallets", name, "deposits", id];
+        self.http.json(self.http.get(&path, &[])).await
     }
 
     /// Reads a page of withdrawals; `query` has `state`, `request_id`, `limit` and `cursor`.
@@ -34,7 +40,7 @@ impl WalletClient {
         self.http.json(self.http.get(&path, &[])).await
     }
 
-    /// Reads a page of events; `query` has `limit` and `cursor`.
+    /// Reads a page of events; `query` has `type`, `limit` and `cursor`.
     pub async fn account_events(
         &self,
         name: &str,

@@ -10,16 +10,17 @@ use crate::wallet::{AddWalletWebhook, WalletWebhook, WalletWebhookPage};
 /// # Errors
 /// Each request fails with the service's problem document, or with a transport error.
 impl WalletClient {
-    /// Has a wallet's payments posted to a URL. Only this response contains the signing secret.
+    /// Has a wallet's events of some topics posted to a URL. Only this response contains the signing secret.
     pub async fn add_webhook(
         &self,
         name: &str,
         url: &str,
+        topics: &[&str],
         confirmations: Option<u32>,
     ) -> Result<WalletWebhook, ClientError> {
         let body = AddWalletWebhook {
             confirmations,
-            ..AddWalletWebhook::new(url)
+            ..AddWalletWebhook::new(url, topics)
         };
         self.create_webhook(name, &body, None).await
     }
@@ -47,6 +48,14 @@ impl WalletClient {
         ];
         let query = Vec::from_iter(cursor.map(|cursor| ("cursor", cursor)));
         self.http.json(self.http.get(&path, &query)).await
+    }
+
+    /// Posts a test message to a webhook, and returns the result.
+    pub async fn test_webhook(&self, name: &str, id: i64) -> Result<Delivery, ClientError> {
+        let path = ["v1", "wallets", name, "webhooks", &id.to_string(), "test"];
+        self.http
+            .json(self.http.request(Method::POST, &path, &[]))
+            .await
     }
 
     /// Sends a message of a webhook again.

@@ -1,6 +1,7 @@
 //! `/v1/wallets/{name}/webhooks/{id}/deliveries`: the messages of a webhook.
 
 use axum::extract::State;
+use serde_json::json;
 use synod_service::{ApiError, Json, Path, Query, page::Paged};
 use synod_webhooks::{Delivery, DeliveryPage, DeliveryProblems, DeliveryQuery, list_deliveries};
 
@@ -38,6 +39,36 @@ pub(crate) async fn list(
     let wallet = state.wallets.find(&name).await?;
     let outbox = WalletOutbox { wallet, id };
     Ok(Json(list_deliveries(&outbox, query).await?))
+}
+
+/// Send a test message to a wallet's webhook
+///
+/// Posts one signed message of the type `webhook.test`, and returns the result. It has no deposit, withdrawal, payout or amount.
+/// It is neither logged nor retried, and delays no other message.
+#[utoipa::path(
+    post,
+    path = "/v1/wallets/{name}/webhooks/{id}/test",
+    operation_id = "testWalletWebhook",
+    tag = "webhooks",
+    security(("bearer" = [])),
+    params(
+        ("name" = String, Path, description = "The wallet's name."),
+        ("id" = i64, Path, description = "The id of the webhook.", example = 1),
+    ),
+    responses(
+        (status = 200, description = "The message, `delivered` or `failed`.", body = Delivery),
+        WalletProblem,
+    ),
+)]
+pub(crate) async fn test(
+    State(state): State<AppState>,
+    Path((name, id)): Path<(String, i64)>,
+) -> Result<Json<Delivery>, ApiError> {
+    let wallet = state.wallets.find(&name).await?;
+    let (outbox, data) = (WalletOutbox { wallet, id }, json!({ "wallet": name }));
+    Ok(Json(
+        synod_webhooks::send_test(&outbox, &new_sender()?, &data).await?,
+    ))
 }
 
 /// Resend a message of a wallet's webhook

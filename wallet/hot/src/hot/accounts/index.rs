@@ -5,29 +5,29 @@
 //! be dropped at any await.
 
 mod backlog;
+mod revision;
 
 use std::collections::HashMap;
 
 use futures_util::future::BoxFuture;
-use serde::Serialize;
 use synod_api::{
     HashHex,
-    wallet::{
-        AccountEvent, DepositState as Stage, Payout, PayoutState, Withdrawal, WithdrawalState,
-    },
+    wallet::{Deposit, DepositState as Stage, Payout, PayoutState, Withdrawal, WithdrawalState},
 };
 use synod_wallet_core::{
-    bitcoin::{OutPoint, Txid, hashes::Hash as _},
+    bitcoin::{Txid, hashes::Hash as _},
     wallet::TransactionSummary,
 };
 
-use super::Accounts;
+use self::revision::{Holds, Object, revision};
+use super::{Accounts, withdrawal::Derived};
 use crate::{
     finality::Finality,
     hot::{HotError, RecentWallet},
-    responses::{count, txid_hex},
+    responses::count,
     store::{
-        accounts::{Discovery, Entry, Kind, Mark, Revision, Snapshot, name},
+        account_events::Revision,
+        accounts::{Discovery, Entry, Kind, Mark},
         summaries::Summaries,
     },
 };
@@ -47,6 +47,11 @@ pub struct AccountIndex {
 }
 
 impl AccountIndex {
+    /// Returns the finality of the last update, if there was one.
+    pub fn finality(&self) -> Option<Finality> {
+        self.compared.map(|(_, finality)| finality)
+    }
+
     /// Records the events since the last update. The first one indexes the whole history.
     ///
     /// # Errors
@@ -74,7 +79,8 @@ impl AccountIndex {
                 update.open_new_payments().await?;
                 self.compared = version;
             }
-            accounts.store().index_payouts().await?;
+            let released = Holds::read(accounts.hot).await?.released();
+            accounts.store().open_due(&released).await?;
             update.revise_open(0, is_unchanged).await?;
             self.marks = Some(update.marks);
             Ok(())
@@ -187,9 +193,10 @@ impl Update<'_> {
         for portion in hot.portions(txids).await? {
             let locked = hot.lock_about(&portion).await?;
             let wallet = locked.wallet();
+            let ids = self.accounts.withdrawal_ids(wallet, &portion).await?;
+            let ids: HashMap<Txid, Txid> = ids.into_iter().collect();
             for txid in portion {
-                let withdrawal = self.accounts.withdrawal_id(wallet, txid).await?;
-                entries.extend(withdrawal.map(|id| (Kind::Withdrawal, id.to_string())));
+                entries.extend(ids.get(&txid).map(|id| (Kind::Withdrawal, id.to_string())));
                 entries.extend(
                     wallet
                         .deposits(txid)
@@ -209,23 +216,30 @@ impl Update<'_> {
                 return Ok(());
             };
             after = last.position;
-            let ids: Vec<i64> = entries
-                .iter()
-                .filter(|entry| entry.kind == Kind::Payout)
-                .map(Entry::parse_id)
-                .collect::<Result<_, _>>()?;
+            // Correctness: a sync opens a restore before it stores a spend, so this is read after the entries.
+            let holds = Holds::read(hot).await?;
+            let of_kind = |kind| entries.iter().filter(move |entry| entry.kind == kind);
+            let ids = of_kind(Kind::Payout).map(Entry::parse_id);
+            let ids: Vec<i64> = ids.collect::<Result<_, _>>()?;
+            let txids = Vec::from_iter(of_kind(Kind::Withdrawal).filter_map(Entry::txid));
             let mut payouts = hot
                 .payouts()
                 .describe_all(&ids, finality, Some(self.accounts.explorer))
                 .await?;
-            self.accounts.prefetch(&entries).await?;
+            let mut withdrawals = self.accounts.derive_withdrawals(&txids).await?;
+            let mut deposits = self.accounts.derive_deposits(&entries).await?;
             let txids = entries.iter().filter_map(Entry::txid).collect();
             self.load_marks(txids).await?;
             let mut revisions = Vec::new();
             for entry in &entries {
                 revisions.extend(match entry.kind {
-                    Kind::Deposit => self.revise_deposit(entry).await?,
-                    Kind::Withdrawal => self.revise_withdrawal(entry).await?,
+                    Kind::Deposit => deposits
+                        .remove(&entry.position)
+                        .and_then(|it| self.revise_deposit(entry, it, holds)),
+                    Kind::Withdrawal => match withdrawals.remove(&entry.parse_id::<Txid>()?) {
+                        Some(derived) => self.revise_withdrawal(entry, derived, holds).await?,
+                        None => None,
+                    },
                     Kind::Payout => match payouts.remove(&entry.parse_id::<i64>()?) {
                         Some(payout) => self.revise_payout(entry, payout).await?,
                         None => None,
@@ -238,40 +252,25 @@ impl Update<'_> {
         }
     }
 
-    async fn revise_deposit(&self, entry: &Entry) -> Result<Option<Revision>, HotError> {
-        let outpoint: OutPoint = entry.parse_id()?;
-        let Some(deposit) = self.accounts.deposit(entry).await? else {
-            return Ok(None);
-        };
-        // Correctness: the entry is closed only if the deposit has the state of its stored mark. Otherwise the wallet could
+    fn revise_deposit(&self, entry: &Entry, deposit: Deposit, holds: Holds) -> Option<Revision> {
+        // Correctness: an entry is closed only if its object has the state of its stored mark. Otherwise the wallet could
         // return to that mark, and no update would notice the change.
-        let is_closed = self.stage(outpoint.txid) == Some(deposit.state) && !deposit.immature;
-        let mut snapshot = snapshot(
-            deposit.state,
-            Some(txid_hex(outpoint.txid)),
-            Some(deposit.address.clone()),
-        );
-        snapshot.is_waiting = deposit.immature;
-        Ok(revision(
-            entry,
-            snapshot,
-            is_closed,
-            self.accounts.hot.now().network,
-            |event| {
-                event.deposit = Some(deposit);
-            },
-        ))
+        let is_closed = self.stage(entry.txid()?) == Some(deposit.state) && !deposit.immature;
+        let (object, now) = (Object::Deposit(deposit), self.accounts.hot.now().network);
+        revision(entry, &object, is_closed, holds.deposits, now)
     }
 
-    async fn revise_withdrawal(&mut self, entry: &Entry) -> Result<Option<Revision>, HotError> {
-        let derived = self.accounts.derive_withdrawal(entry.parse_id()?).await?;
-        let Some((withdrawal, is_counted)) = derived else {
-            return Ok(None);
-        };
+    async fn revise_withdrawal(
+        &mut self,
+        entry: &Entry,
+        derived: Derived,
+        holds: Holds,
+    ) -> Result<Option<Revision>, HotError> {
+        let withdrawal = derived.withdrawal;
         let (state, txid) = (withdrawal.state, withdrawal.txid);
         let is_closed = match state {
-            WithdrawalState::Cancelled => !is_counted,
-            WithdrawalState::Confirmed => self.is_in_block(txid).await?,
+            WithdrawalState::Cancelled => !derived.is_counted,
+            WithdrawalState::Confirmed => self.is_marked(txid, withdrawal.is_settled).await?,
             WithdrawalState::Pending => txid.map(txid_of).is_some_and(|txid| {
                 self.stage(txid) == Some(Stage::Pending) && !self.undelivered.contains(&txid)
             }),
@@ -279,11 +278,12 @@ impl Update<'_> {
         };
         let is_refused =
             state == WithdrawalState::Cancelled && self.is_refused(&withdrawal).await?;
-        let snapshot = snapshot(state, txid, withdrawal.request_id.clone());
-        let now = self.accounts.hot.now().network;
-        let revision = revision(entry, snapshot, is_closed, now, |event| {
-            event.withdrawal = Some(withdrawal);
-        });
+        let is_held = holds.unclaimed_spends && !derived.is_requested;
+        let (object, now) = (
+            Object::Withdrawal(withdrawal),
+            self.accounts.hot.now().network,
+        );
+        let revision = revision(entry, &object, is_closed, is_held, now);
         Ok(revision.map(|it| Revision { is_refused, ..it }))
     }
 
@@ -300,31 +300,32 @@ impl Update<'_> {
         entry: &Entry,
         payout: Payout,
     ) -> Result<Option<Revision>, HotError> {
-        let (state, txid) = (payout.state, payout.txid);
-        let is_closed = state == PayoutState::Cancelled
-            || (state == PayoutState::Confirmed && self.is_in_block(txid).await?);
-        let mut snapshot = snapshot(state, txid, payout.request_id.clone());
-        snapshot.is_waiting = payout.hold.is_some();
-        Ok(revision(
-            entry,
-            snapshot,
-            is_closed,
-            self.accounts.hot.now().network,
-            |event| {
-                event.payout = Some(payout);
-            },
-        ))
+        let is_closed = match payout.state {
+            PayoutState::Confirmed => self.is_marked(payout.txid, payout.is_settled).await?,
+            state => state == PayoutState::Cancelled,
+        };
+        let (object, now) = (Object::Payout(payout), self.accounts.hot.now().network);
+        Ok(revision(entry, &object, is_closed, false, now))
     }
 
     fn stage(&self, txid: Txid) -> Option<Stage> {
         self.marks.get(&txid)?.stage
     }
 
-    async fn is_in_block(&mut self, txid: Option<HashHex>) -> Result<bool, HotError> {
+    /// Returns whether the stored mark of a transaction is that of a block that `is_settled`, or of one that is not.
+    async fn is_marked(
+        &mut self,
+        txid: Option<HashHex>,
+        is_settled: bool,
+    ) -> Result<bool, HotError> {
         let txid = txid.map(txid_of);
         self.load_marks(Vec::from_iter(txid)).await?;
-        let stage = txid.and_then(|txid| self.stage(txid));
-        Ok(matches!(stage, Some(Stage::Confirmed | Stage::Settled)))
+        let wanted = if is_settled {
+            Stage::Settled
+        } else {
+            Stage::Confirmed
+        };
+        Ok(txid.and_then(|txid| self.stage(txid)) == Some(wanted))
     }
 }
 
@@ -352,41 +353,4 @@ fn settled_mark(accounts: Accounts<'_>, tip: u32, settled: &TransactionSummary) 
 
 fn txid_of(hash: HashHex) -> Txid {
     Txid::from_byte_array(hash.to_internal())
-}
-
-fn snapshot(state: impl Serialize, txid: Option<HashHex>, reference: Option<String>) -> Snapshot {
-    Snapshot {
-        state: Some(name(state)),
-        txid: txid.map(|txid| txid.to_string()),
-        reference,
-        is_waiting: false,
-    }
-}
-
-/// Returns what must be stored about an open entry; `attach` adds its object to an event.
-fn revision(
-    entry: &Entry,
-    snapshot: Snapshot,
-    is_closed: bool,
-    now: u64,
-    attach: impl FnOnce(&mut AccountEvent),
-) -> Option<Revision> {
-    let new_state = snapshot
-        .state
-        .as_ref()
-        .filter(|_| snapshot != entry.reported);
-    let event = new_state.map(|state| {
-        let mut event = AccountEvent::default();
-        event.kind = format!("{}.{state}", name(entry.kind));
-        event.created_at = now;
-        attach(&mut event);
-        event
-    });
-    (is_closed || event.is_some()).then_some(Revision {
-        position: entry.position,
-        snapshot,
-        is_open: !is_closed,
-        is_refused: false,
-        event,
-    })
 }

@@ -142,10 +142,7 @@ impl HotWallet {
     }
 
     /// Locks the wallet with the attempts that a filter names.
-    pub(in crate::hot) async fn lock_attempts(
-        &self,
-        filter: &PaymentFilter,
-    ) -> Result<LockedWallet<'_>, HotError> {
+    async fn lock_attempts(&self, filter: &PaymentFilter) -> Result<LockedWallet<'_>, HotError> {
         let locked = self.lock_about(&[]).await?;
         if locked.wallet().checkpoint_height().is_none() {
             return Ok(locked);

@@ -84,18 +84,21 @@ impl HotWallet {
     async fn find_payments(&self, txids: &[Txid]) -> Result<(Vec<Found>, u32), HotError> {
         let owner = self.descriptors.stake_owner().ok();
         let locked = self.lock_about(txids).await?;
-        let (wallet, mut found) = (locked.wallet(), Vec::new());
-        for txid in txids {
-            let Some(outcome) = self.outcome(*txid, wallet).await? else {
-                continue;
-            };
+        let (wallet, mut outcomes, mut found) = (locked.wallet(), Vec::new(), Vec::new());
+        let load = async {
+            for txid in txids {
+                outcomes.extend(self.outcome(*txid, wallet).await?);
+            }
+            Ok::<_, HotError>(outcomes)
+        };
+        for outcome in self.store.with_rows(txids, Box::pin(load)).await?? {
             let (direction, paid) = wallet.recipients(&outcome.transaction, owner.as_ref());
             let recipients = paid
                 .into_iter()
                 .map(|(vout, it)| (vout, it.clone()))
                 .collect();
             found.push(Found {
-                is_followed: wallet.is_followed(*txid),
+                is_followed: wallet.is_followed(outcome.txid),
                 direction,
                 recipients,
                 outcome,

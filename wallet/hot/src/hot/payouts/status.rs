@@ -164,7 +164,7 @@ impl<'w> Payouts<'w> {
             self.hot.store.cancel_payout(row.id, row.attempt).await?;
             batch = None;
         }
-        Ok(payout_body(row, state, batch.as_deref(), finality.height)?)
+        Ok(payout_body(row, state, batch.as_deref(), finality)?)
     }
 
     /// Returns the current attempt of the batch with this payment id.
@@ -230,7 +230,7 @@ fn payout_body(
     row: PayoutRow,
     state: State,
     batch: Option<&BatchStatus>,
-    final_height: Option<u32>,
+    finality: Finality,
 ) -> Result<Payout, StoreError> {
     let mut payout = Payout::default();
     payout.reference = row.reference().map(ToString::to_string);
@@ -253,7 +253,8 @@ fn payout_body(
         });
         if let Some(Location::Block(height)) = shown.facts.location {
             payout.confirmations = batch.tip.saturating_sub(height) + 1;
-            payout.is_final = Some(height) <= final_height;
+            payout.is_final = Some(height) <= finality.height;
+            payout.is_settled = finality.is_irreversible(height, batch.tip);
         }
         let reason = failure_reason(&batch.newest);
         payout.error = match (state, row.request.instruction) {

@@ -283,6 +283,11 @@ impl HotWallet {
         })
     }
 
+    /// Waits for the spends of this process that have the turn or wait for it.
+    pub async fn wait_for_spends(&self) {
+        drop(self.turn.lock().await);
+    }
+
     /// Takes the turn if it is free.
     pub(in crate::hot) fn try_turn(&self) -> Result<Option<Turn<'_>>, HotError> {
         let Ok(guard) = self.turn.try_lock() else {

@@ -149,12 +149,4 @@ impl HotWallet {
         });
         Ok(portions.map(<[Txid]>::to_vec).collect())
     }
-
-    /// Recalls the first portion of some transactions in one step, before they are read one by one.
-    pub(in crate::hot) async fn prefetch(&self, txids: &[Txid]) -> Result<(), HotError> {
-        match self.portions(txids).await?.first() {
-            Some(first) => self.lock_about(first).await.map(drop),
-            None => Ok(()),
-        }
-    }
 }
