@@ -1,7 +1,9 @@
 """The chain opens a restore, and only for a spend or an address that the wallet has not made (ADR 55)."""
 
+import contextlib
 import json
 import shutil
+import sqlite3
 import subprocess
 
 import pytest
@@ -110,6 +112,14 @@ def test_a_spend_that_was_found_before_the_first_start_of_the_service_opens_a_re
     other.hot("send", SOMEBODY, "10000sat", "--yes")
     assert not clerk.json("reconcile", "-w", "till")["restored"]
     assert shop.service.call("GET", "/v1/wallets/till/reconciliation")["cause"] == "spend"
+
+
+def test_a_clock_that_was_ahead_at_the_upgrade_excuses_no_later_spend(shop):
+    shop.wallet.balance()
+    with contextlib.closing(sqlite3.connect(shop.files / "shop.sqlite", timeout=PATIENCE_S)) as database, database:
+        database.execute("UPDATE key_use SET upgraded_at = strftime('%s', 'now', '+1 year')")
+    elsewhere(shop).hot("send", SOMEBODY, "10000sat", "--yes")
+    assert listing(shop).get("cause") == "spend"
 
 
 def test_a_test_network_cannot_declare_a_stale_wallet_the_newest(shop, other_network):

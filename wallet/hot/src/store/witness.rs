@@ -14,7 +14,10 @@ impl Store {
     pub(crate) async fn key_use(&self, custody: Custody) -> Result<(Keys, u64), StoreError> {
         let query = sqlx::query_scalar("SELECT is_upgrading FROM watch");
         let is_upgrading: bool = query.fetch_one(&mut *self.connection().await?).await?;
-        let query = sqlx::query_as("SELECT is_used_elsewhere, is_served, upgraded_at FROM key_use");
+        // A clock that was ahead at the upgrade must not excuse the spends until that time.
+        let query = sqlx::query_as(
+            "SELECT is_used_elsewhere, is_served, iif(upgraded_at > unixepoch(), 0, upgraded_at) FROM key_use",
+        );
         let (is_used_elsewhere, is_served, upgraded_at): (_, _, u64) = query
             .fetch_one(&mut *self.main().connection().await?)
             .await?;
