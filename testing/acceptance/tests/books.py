@@ -37,7 +37,8 @@ def check_export(statement, table):
 def booked(events):
     """What an application knows that applies events in order."""
     kinds = ("deposit", "withdrawal", "payout")
-    return dict(entry(kind, event[kind]) for event in events for kind in kinds if kind in event)
+    last = {(kind, event[kind]["id"]): event for event in events for kind in kinds if kind in event}
+    return dict(entry(kind, event[kind]) for (kind, _), event in last.items() if event["type"] != "withdrawal.removed")
 
 
 def listed(items):

@@ -7,12 +7,14 @@ import sqlite3
 import time
 
 import pytest
+from embit.descriptor import Descriptor
+from embit.networks import NETWORKS
 from synod_client import WALLET_PASSPHRASE, Wallet
 
 import released
 import test_requests
 import test_webhooks
-from books import booked, check_export, differences
+from books import check_export, differences
 from network import SOMEBODY, Network, Person, Services, bearer, get, post
 from restoring import answer, declare, reconcile
 from test_requests import refusal, with_keystore
@@ -84,9 +86,28 @@ def test_a_withdrawal_that_a_late_restore_finds_to_be_a_batch_leaves_the_events(
     declare(shop.wallet)
     shop.post("/payouts", "order", 300_000)
     reconcile(shop.wallet)
-    assert [kind for kind, _ in booked(shop.wallet.account_events())] == ["deposit", "payout"]
-    assert disagreements(shop.wallet) == set()
-    assert types(shop.wallet.account_events(events[-1]["id"])) == ["payout.confirmed"]
+    later = shop.wallet.account_events(events[-1]["id"])
+    assert types(later) == ["withdrawal.removed", "payout.confirmed"]
+    assert later[0]["withdrawal"]["amount_sat"] == 0
+    assert shop.wallet.account_events(type="withdrawal.*") == []
+    assert disagreements(shop.wallet, events + later) == disagreements(shop.wallet) == set()
+
+
+@with_keystore
+def test_a_rescan_that_finds_change_corrects_the_events(shop, network):
+    descriptors = {key: it for key, it in shop.wallet.call("GET", "").items() if key.endswith("descriptor")}
+    shop.service.call("POST", "/v1/wallets", {"name": "watching", **descriptors})
+    watching, change = Wallet(shop.program.url, token_of(shop), "watching"), Descriptor.from_string(descriptors["internal_descriptor"])
+    far = [change.derive(index).address(NETWORKS["regtest"]) for index in (1200, 1201)]
+    recipients = [{"address": far[0], "amount_sat": 700_000}, {"address": shop.payee, "amount_sat": 1000}]
+    shop.wallet.call("POST", "/payments", {"recipients": recipients})
+    shop.wallet.pay(far[1], 300_000)
+    network.mine(6)
+    events = watching.account_events()
+    assert sorted(it["amount_sat"] for it in watching.withdrawals()) == [300_000, 701_000]
+    watching.call("POST", "/rescan", {"gap_limit": 1300})
+    assert [it["amount_sat"] for it in watching.withdrawals()] == [1000]
+    assert disagreements(watching, events + watching.account_events(events[-1]["id"])) == disagreements(watching) == set()
 
 
 @with_keystore
@@ -109,7 +130,6 @@ def test_each_change_of_the_service_is_posted_without_a_timer(shop, receiver):
         number = wallet.payment(draft["txid"])["payment"]
         posted("withdrawal.suspended", lambda number=number: wallet.call("DELETE", f"/psbts/{number}"))
     posted("withdrawal.pending", lambda: shop.post("/payments", None))
-    assert "withdrawal.unsent" not in types(receiver.events)
 
 
 def test_a_webhook_must_name_its_topics(shop, receiver):
@@ -221,6 +241,20 @@ def test_the_statement_and_both_exports_have_the_same_balance_fees_and_labels(ne
     person.hot("-w", "old", "psbt", "sign", "move.psbt", "-o", "signed.psbt", "--yes")
     person.hot("-w", "old", "tx", "broadcast", "signed.psbt")
     assert {it["label"] for it in person.json("-w", "new", "history", "--statement")["rows"]} - {"Gift"} == {"moved from old"}
+
+
+def test_retiring_does_not_link_the_change_of_payments_with_different_labels(network, tmp_path):
+    person = Person(tmp_path, Services(network.endpoints))
+    person.hot("create", "old")
+    for _ in range(2):
+        network.faucet(person.hot("address", "new").strip(), 1_000_000)
+    network.mine()
+    for label, coin in zip(("Rent", "Gas"), person.json("utxo", "list"), strict=True):
+        person.hot("send", SOMEBODY, "50000sat", "--from", coin["outpoint"], "--label", label, "--yes")
+    network.mine()
+    person.hot("create", "new")
+    person.hot("-w", "old", "retire", "--to", "new", "-o", "move.psbt")
+    assert person.hot("-w", "new", "label", "list").count("moved from old") == 2
 
 
 @pytest.mark.parametrize("depth", [5, 6])

@@ -126,7 +126,7 @@ pub struct AccountEvent {
     /// Its id, which is also the `cursor` of the events after it.
     pub id: String,
     /// The kind of object and its state, such as `deposit.settled` or `payout.cancelled`. A confirmed withdrawal or payout
-    /// also gets `withdrawal.settled` or `payout.settled`.
+    /// also gets `withdrawal.settled` or `payout.settled`. `withdrawal.removed` ends one without a key that has turned out to be none.
     #[serde(rename = "type")]
     pub kind: String,
     /// When it was recorded, in Unix seconds.
@@ -144,7 +144,7 @@ pub struct AccountEvent {
 
 impl AccountEvent {
     /// The types of all events.
-    pub const TYPES: [&str; 19] = [
+    pub const TYPES: [&str; 20] = [
         "deposit.pending",
         "deposit.confirmed",
         "deposit.settled",
@@ -156,6 +156,7 @@ impl AccountEvent {
         "withdrawal.settled",
         "withdrawal.suspended",
         "withdrawal.cancelled",
+        "withdrawal.removed",
         "payout.queued",
         "payout.draft",
         "payout.unsent",

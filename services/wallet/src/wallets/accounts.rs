@@ -75,7 +75,7 @@ impl OpenWallet {
 
     /// Queues the messages of what the service has committed. A wallet that follows the chain needs no sync for that.
     pub(crate) async fn announce_commits(&self, explorer: &Explorer) -> Result<(), ApiError> {
-        // A payment is stored before its broadcast. That moment is worth no message.
+        // A payment is stored before its broadcast. Waiting for that spares most payments the event `unsent`.
         self.hot.wait_for_spends().await;
         if !self.is_refreshed().await {
             return self.refresh_subscribers(explorer).await;

@@ -164,7 +164,7 @@ async fn holdings(hot: &HotSession, wallet: &HotWallet) -> Result<Vec<Left>, Fai
 impl Move<'_> {
     /// Drafts the transactions, retires the wallet, and writes the PSBTs.
     async fn finish(&mut self, hot: &HotSession, args: &RetireArgs) -> Result<Output, Failure> {
-        for (label, coins) in self.group_coins().await.map_err(failure)? {
+        for ((_, label), coins) in self.group_coins().await.map_err(failure)? {
             self.draft_all(label.as_deref(), &coins).await?;
         }
         self.copy_payee_labels().await.map_err(failure)?;
@@ -206,8 +206,8 @@ impl Move<'_> {
         Ok(output.warn_all(shown.chain(more).chain(earlier)))
     }
 
-    /// Returns the spendable coins by label, and leaves the others.
-    async fn group_coins(&mut self) -> Result<BTreeMap<Option<String>, Vec<CoinView>>, HotError> {
+    /// Returns the spendable coins by their labels, and leaves the others.
+    async fn group_coins(&mut self) -> Result<BTreeMap<GroupLabels, Vec<CoinView>>, HotError> {
         let coins = self.old.coins().await?;
         let references = coins.iter().flat_map(|(it, _)| {
             [
@@ -226,8 +226,9 @@ impl Move<'_> {
                 }
                 Some(reason) => self.leave(&[held.0], &reason),
                 None => {
-                    let label = self.deposit_label(&labels, &held.0);
-                    groups.entry(label).or_default().push(held.0);
+                    let old = labels.of_coin(&held.0).map(str::to_owned);
+                    let new = self.deposit_label(&labels, &held.0);
+                    groups.entry((old, new)).or_default().push(held.0);
                 }
             }
         }
@@ -354,6 +355,9 @@ impl Move<'_> {
         Ok(())
     }
 }
+
+/// The label that keeps some coins apart from the others, and the one that they get in the successor.
+type GroupLabels = (Option<String>, Option<String>);
 
 /// Returns why a coin cannot be spent now.
 fn obstacle((coin, payment): &HeldCoin) -> Option<String> {

@@ -3,13 +3,16 @@
 use std::collections::HashSet;
 
 use serde_json::json;
+use sqlx::SqliteConnection;
 use synod_api::wallet::AccountEvent;
+use synod_wallet_core::bitcoin::Txid;
 
 use super::{
     StoreError,
     accounts::{AccountStore, Kind, Snapshot, broken},
     row::signed,
 };
+use crate::clock::Times;
 
 /// How long an event is kept after the next one of its object, in seconds (30 days).
 const RETENTION: i64 = 30 * 24 * 3600;
@@ -31,7 +34,7 @@ pub(crate) struct Revision {
 impl AccountStore<'_> {
     /// Stores events in one commit with the states that they report, and deletes the expired ones.
     pub(crate) async fn revise(self, revisions: &[Revision], now: u64) -> Result<(), StoreError> {
-        // `close_withdrawal` may have closed an entry since it was read, so this returns the others.
+        // A claim may have removed a withdrawal since it was read, so this returns the others.
         const UPDATE: &str = "UPDATE account_entries SET state = value ->> 1, txid = value ->> 2, reference = value ->> 3, \
              is_waiting = value ->> 4, is_open = value ->> 5, is_refused = value ->> 6 \
              FROM json_each(?) WHERE position = value ->> 0 AND +is_open RETURNING position";
@@ -87,6 +90,14 @@ impl AccountStore<'_> {
             .await
     }
 
+    /// Removes the withdrawal of an entry.
+    pub(crate) async fn remove(self, position: i64) -> Result<(), StoreError> {
+        let now = self.0.clock.now();
+        self.0
+            .write_unversioned(async |connection| remove(connection, position, now).await)
+            .await
+    }
+
     /// Returns the sequence number of an event.
     pub(crate) async fn find_sequence(self, id: &str) -> Result<Option<i64>, StoreError> {
         let query = sqlx::query_scalar("SELECT sequence FROM account_events WHERE id = ?").bind(id);
@@ -96,6 +107,8 @@ impl AccountStore<'_> {
     }
 
     /// Returns the events after a sequence number, each with its own: those of some types, or all without any.
+    ///
+    /// Of a removed withdrawal only the removal is listed, and only after a number from which a reader can know that withdrawal.
     pub(crate) async fn events(
         self,
         after: i64,
@@ -107,7 +120,9 @@ impl AccountStore<'_> {
                 concat!(
                     "SELECT sequence, id, body FROM account_events WHERE sequence > ?1 ",
                     $condition,
-                    " AND (SELECT state FROM account_entries WHERE position = entry) IS NOT NULL ORDER BY sequence LIMIT ?2"
+                    " AND ((SELECT state FROM account_entries WHERE position = entry) IS NOT NULL OR superseded_at IS NULL \
+                     AND EXISTS (SELECT 1 FROM account_events AS seen WHERE seen.entry = account_events.entry AND seen.sequence <= ?1)) \
+                     ORDER BY sequence LIMIT ?2"
                 )
             };
         }
@@ -137,4 +152,45 @@ impl AccountStore<'_> {
         }
         Ok(events)
     }
+}
+
+/// Removes the withdrawal of a transaction that was found to be a batch, or the retry of another.
+pub(super) async fn remove_claimed(
+    connection: &mut SqliteConnection,
+    txid: Txid,
+    now: Times,
+) -> Result<(), StoreError> {
+    let query = "SELECT position FROM account_entries WHERE txid = ?1 AND +kind = 'withdrawal' OR kind = 'withdrawal' AND id = ?1";
+    let query = sqlx::query_scalar(query).bind(txid.to_string());
+    for position in query.fetch_all(&mut *connection).await? {
+        remove(connection, position, now).await?;
+    }
+    Ok(())
+}
+
+/// Takes an entry off the list of withdrawals. If it had an event, `withdrawal.removed` takes back its amount.
+///
+/// Correctness: an entry with a key is an order, which the transaction only seemed to pay. It stays, and must report its end.
+async fn remove(
+    connection: &mut SqliteConnection,
+    position: i64,
+    now: Times,
+) -> Result<(), StoreError> {
+    let close = "UPDATE account_entries SET is_open = 0, state = NULL, txid = NULL WHERE position = ? AND reference IS NULL";
+    let closed = sqlx::query(close).bind(position).execute(&mut *connection);
+    if closed.await?.rows_affected() == 0 {
+        return Ok(());
+    }
+    let statements = "DELETE FROM withheld_entries WHERE kind = 'withdrawal' AND entry = ?1; \
+         INSERT INTO account_events (entry, body) SELECT entry, json_set(body, '$.type', 'withdrawal.removed', '$.created_at', ?2, \
+         '$.withdrawal.amount_sat', 0, '$.withdrawal.recipients', json('[]')) FROM account_events \
+         WHERE entry = ?1 AND +superseded_at IS NULL AND json_extract(body, '$.type') != 'withdrawal.removed'; \
+         UPDATE account_events SET superseded_at = ?3 WHERE entry = ?1 AND +superseded_at IS NULL \
+         AND json_extract(body, '$.type') != 'withdrawal.removed'";
+    let query = sqlx::query(statements).bind(position);
+    let query = query
+        .bind(now.network.cast_signed())
+        .bind(now.machine.cast_signed());
+    query.execute(connection).await?;
+    Ok(())
 }

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use serde::Serialize;
 use serde_json::json;
-use sqlx::{QueryBuilder, Row, Sqlite, SqliteConnection, sqlite::SqliteRow};
+use sqlx::{QueryBuilder, Row, Sqlite, sqlite::SqliteRow};
 use synod_api::wallet::DepositState;
 use synod_wallet_core::bitcoin::{Txid, hex::DisplayHex as _};
 
@@ -17,7 +17,9 @@ use super::{
 macro_rules! select {
     ($rest:literal) => {
         concat!(
-            "SELECT *, (kind, position) IN (SELECT kind, entry FROM withheld_entries) AS is_withheld FROM account_entries AS entry ",
+            "SELECT *, (kind, position) IN (SELECT kind, entry FROM withheld_entries) AS is_withheld, \
+             (SELECT json_extract(body, '$.withdrawal.amount_sat') FROM account_events \
+             WHERE account_events.entry = position AND +superseded_at IS NULL) AS reported_sat FROM account_entries AS entry ",
             $rest
         )
     };
@@ -51,6 +53,8 @@ pub(crate) struct Entry {
     pub(crate) reported: Snapshot,
     /// Whether a restore has held back the event of that snapshot.
     pub(crate) is_withheld: bool,
+    /// The amount in the last event of a withdrawal. It falls when a rescan finds its change.
+    pub(crate) reported_sat: Option<u64>,
 }
 
 /// What the states of a transaction's objects depend on.
@@ -216,7 +220,7 @@ impl AccountStore<'_> {
         query
             .push(" AND position <= ")
             .push_bind(filter.from.unwrap_or(i64::MAX));
-        // `close_withdrawal` leaves an entry closed and without a state.
+        // A removed withdrawal is closed, and has no state.
         query.push(" AND (is_open OR state IS NOT NULL)");
         if let Some(state) = &filter.state {
             query.push(" AND state = ").push_bind(name(state));
@@ -267,32 +271,6 @@ impl AccountStore<'_> {
     }
 }
 
-/// Removes a withdrawal that was found to be a batch or the retry of another. Its events are no longer listed, and expire.
-///
-/// Correctness: an entry with a key is another order, which the transaction only seemed to pay. It must still report its end.
-pub(super) async fn close_withdrawal(
-    connection: &mut SqliteConnection,
-    txid: Txid,
-    now: i64,
-) -> Result<(), StoreError> {
-    macro_rules! closed {
-        () => {
-            "(SELECT position FROM account_entries WHERE (txid = ?1 AND +kind = 'withdrawal' OR kind = 'withdrawal' AND id = ?1) AND +reference IS NULL)"
-        };
-    }
-    let statements = concat!(
-        "UPDATE account_events SET superseded_at = ?2 WHERE superseded_at IS NULL AND entry IN ",
-        closed!(),
-        "; DELETE FROM withheld_entries WHERE kind = 'withdrawal' AND entry IN ",
-        closed!(),
-        "; UPDATE account_entries SET is_open = 0, state = NULL, txid = NULL WHERE position IN ",
-        closed!()
-    );
-    let query = sqlx::query(statements).bind(txid.to_string()).bind(now);
-    query.execute(connection).await?;
-    Ok(())
-}
-
 fn read_entry(row: &SqliteRow) -> Result<Entry, StoreError> {
     Ok(Entry {
         position: row.try_get("position")?,
@@ -305,6 +283,7 @@ fn read_entry(row: &SqliteRow) -> Result<Entry, StoreError> {
             is_waiting: row.try_get("is_waiting")?,
         },
         is_withheld: row.try_get("is_withheld")?,
+        reported_sat: row.try_get("reported_sat")?,
     })
 }
 

@@ -10,7 +10,7 @@ use synod_wallet_rules::restore::{Cause, OpenRestore, Restore};
 
 use super::{
     Batch, PaymentState, PayoutRow, Store, StoreError,
-    accounts::close_withdrawal,
+    account_events::remove_claimed,
     payments::adopt,
     requests,
     row::{hash, txid_list},
@@ -326,7 +326,7 @@ impl Store {
         self.write(async |connection| {
             if is_retry {
                 reopen(connection, request).await?;
-                close_withdrawal(connection, txid, self.now(|it| it.machine)).await?;
+                remove_claimed(connection, txid, self.clock.now()).await?;
             }
             adopt(connection, request, txid, state, self.clock.now()).await?;
             Ok(())
@@ -368,7 +368,7 @@ impl Store {
             if assign.execute(&mut *connection).await?.rows_affected() != 1 {
                 return Err(StoreError::PayoutsChanged);
             }
-            close_withdrawal(connection, txid, self.now(|it| it.machine)).await?;
+            remove_claimed(connection, txid, self.clock.now()).await?;
             let mut batch = Batch::default();
             batch.add("UPDATE requests SET instruction = 'pay' WHERE instruction = 'hold' AND request = ").push_bind(payout.request.number);
             Ok(batch)

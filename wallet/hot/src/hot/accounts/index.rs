@@ -238,6 +238,10 @@ impl Update<'_> {
                         .and_then(|it| self.revise_deposit(entry, it, holds)),
                     Kind::Withdrawal => match withdrawals.remove(&entry.parse_id::<Txid>()?) {
                         Some(derived) => self.revise_withdrawal(entry, derived, holds).await?,
+                        // For example, a rescan has found that all its outputs are change.
+                        None if entry.reported.state.is_some() => {
+                            store.remove(entry.position).await.map(|()| None)?
+                        }
                         None => None,
                     },
                     Kind::Payout => match payouts.remove(&entry.parse_id::<i64>()?) {

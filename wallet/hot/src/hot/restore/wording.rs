@@ -77,8 +77,8 @@ impl Wording<'_> {
             format!(" The last that was paid has index {index}, and unpaid ones may lie above it.")
         });
         let detail = &format!(
-            "Give an index above that of every address that was ever issued.{paid} Then import the labels of the addresses that the \
-             wallet lacks, before an application reads events."
+            "Import the labels of the addresses that the wallet lacks, because the events of deposits follow this step. Then give an \
+             index above that of every address that was ever issued.{paid}"
         );
         let request = self.request("POST .../addresses", "address new --min-index INDEX");
         let request = with_body(request, json!({"min_index": "INDEX"}));

@@ -1,6 +1,7 @@
 //! Which events the present state of an object needs, and which of them a restore holds back.
 
 use synod_api::wallet::{AccountEvent, Deposit, Payout, PayoutState, Withdrawal, WithdrawalState};
+use synod_wallet_rules::witness::Custody;
 
 use crate::{
     hot::{HotError, HotWallet},
@@ -22,7 +23,8 @@ pub(super) struct Holds {
 impl Holds {
     pub(super) async fn read(hot: &HotWallet) -> Result<Self, HotError> {
         Ok(Self {
-            deposits: hot.store.lacks_index().await?,
+            // A wallet of JSON-RPC goes on issuing addresses, so its operator has no reason to settle that step.
+            deposits: hot.custody != Custody::JsonRpc && hot.store.lacks_index().await?,
             unclaimed_spends: hot.restore().await?.is_open(),
         })
     }
@@ -116,7 +118,11 @@ pub(super) fn revision(
     now: u64,
 ) -> Option<Revision> {
     let snapshot = object.snapshot(entry);
-    let is_changed = snapshot != entry.reported;
+    let has_new_amount = match (object, entry.reported_sat) {
+        (Object::Withdrawal(it), Some(sat)) => !entry.is_withheld && sat != it.amount_sat.to_sat(),
+        _ => false,
+    };
+    let is_changed = snapshot != entry.reported || has_new_amount;
     let (is_due, mut events) = (is_changed || entry.is_withheld, Vec::new());
     if is_due && !is_held {
         let words = object.words(entry, &snapshot).into_iter();
