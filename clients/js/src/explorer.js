@@ -134,9 +134,10 @@ class Explorer extends WebhookService {
    * @returns {Promise<schemas.RecordVersion | null>}
    */
   async record(store, key, options = {}) {
-    const { consistency = 'latest', proof = false } = checkOptions(options, 'consistency', 'proof');
+    const { consistency, proof = false } = checkOptions(options, 'consistency', 'proof');
+    const query = new URLSearchParams({ key, ...(consistency && { consistency }), proof: `${proof}` });
     try {
-      return await this.call('GET', `${storePath(store)}/record?${new URLSearchParams({ key, consistency, proof: `${proof}` })}`);
+      return await this.call('GET', `${storePath(store)}/record?${query}`);
     } catch (error) {
       if (error instanceof ControlError && error.code === 'record-not-found') {
         return null;
@@ -153,8 +154,8 @@ class Explorer extends WebhookService {
    * @returns {Promise<schemas.RecordVersion[]>}
    */
   async records(store, prefix = '', options = {}) {
-    const { consistency = 'latest' } = checkOptions(options, 'consistency');
-    return this.items(`${storePath(store)}/records`, { prefix, consistency });
+    const { consistency } = checkOptions(options, 'consistency');
+    return this.items(`${storePath(store)}/records`, { prefix, ...(consistency && { consistency }) });
   }
 
   /**
@@ -165,8 +166,8 @@ class Explorer extends WebhookService {
    * @returns {Promise<schemas.RecordVersion[]>}
    */
   async recordHistory(store, key, options = {}) {
-    const { consistency = 'latest' } = checkOptions(options, 'consistency');
-    return this.items(`${storePath(store)}/history`, { key, consistency });
+    const { consistency } = checkOptions(options, 'consistency');
+    return this.items(`${storePath(store)}/history`, { key, ...(consistency && { consistency }) });
   }
 
   /**

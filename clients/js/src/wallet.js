@@ -100,19 +100,19 @@ class Wallet extends WebhookService {
 
   /**
    * Pays an address. `restored` repeats a request that a restored wallet may have paid.
-   * `reference` is a public text that the payee sees.
+   * `reference` is a public text that the payee sees. With `retry`, the key can still pay after a rejected attempt.
    * @param {string} address
    * @param {number} amountSat
    * @param {SpendOptions & { label?: string, reference?: string, metadata?: Record<string, string>, restored?: boolean,
-   *   allowWeakTimelock?: boolean }} [options]
+   *   retry?: boolean, allowWeakTimelock?: boolean }} [options]
    */
   pay(address, amountSat, options = {}) {
     const recipients = [{ address, amount_sat: amountSat, reference: options.reference }];
-    const body = { recipients, label: options.label, metadata: options.metadata };
+    const body = { recipients, label: options.label, metadata: options.metadata, retry: options.retry };
     const flags = Object.entries({ restored: options.restored, allow_weak_timelock: options.allowWeakTimelock });
     const query = flags.flatMap(([name, value]) => (value === undefined ? [] : [`${name}=${value}`])).join('&');
     const path = `/payments${query && `?${query}`}`;
-    return this.#spend(path, body, options, 'label', 'metadata', 'restored', 'reference', 'allowWeakTimelock');
+    return this.#spend(path, body, options, 'label', 'metadata', 'restored', 'retry', 'reference', 'allowWeakTimelock');
   }
 
   /**

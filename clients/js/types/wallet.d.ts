@@ -52,17 +52,18 @@ export class Wallet extends WebhookService {
     coins(): Promise<schemas.FullCoinBody[]>;
     /**
      * Pays an address. `restored` repeats a request that a restored wallet may have paid.
-     * `reference` is a public text that the payee sees.
+     * `reference` is a public text that the payee sees. With `retry`, the key can still pay after a rejected attempt.
      * @param {string} address
      * @param {number} amountSat
      * @param {SpendOptions & { label?: string, reference?: string, metadata?: Record<string, string>, restored?: boolean,
-     *   allowWeakTimelock?: boolean }} [options]
+     *   retry?: boolean, allowWeakTimelock?: boolean }} [options]
      */
     pay(address: string, amountSat: number, options?: SpendOptions & {
         label?: string;
         reference?: string;
         metadata?: Record<string, string>;
         restored?: boolean;
+        retry?: boolean;
         allowWeakTimelock?: boolean;
     }): Promise<string>;
     /**

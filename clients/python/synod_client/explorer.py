@@ -75,7 +75,7 @@ class Explorer(WebhookService):
         """A store of records, with its owner and writers."""
         return cast("StoreDetails", self.call("GET", f"/v1/stores/{segment(store)}"))
 
-    def record(self, store: str, key: str, *, consistency: str = "latest", proof: bool = False) -> RecordVersion | None:
+    def record(self, store: str, key: str, *, consistency: str | None = None, proof: bool = False) -> RecordVersion | None:
         """The current version of a key, or None if it is absent."""
         path = _of_store(store, "record", key=key, consistency=consistency, proof="true" if proof else None)
         try:
@@ -85,11 +85,11 @@ class Explorer(WebhookService):
                 return None
             raise
 
-    def records(self, store: str, prefix: str = "", *, consistency: str = "latest") -> list[RecordVersion]:
+    def records(self, store: str, prefix: str = "", *, consistency: str | None = None) -> list[RecordVersion]:
         """The current versions of all keys that begin with a prefix."""
         return list(self.items(_of_store(store, "records", prefix=prefix, consistency=consistency)))
 
-    def record_history(self, store: str, key: str, *, consistency: str = "latest") -> list[RecordVersion]:
+    def record_history(self, store: str, key: str, *, consistency: str | None = None) -> list[RecordVersion]:
         """All versions of a key, newest first."""
         return list(self.items(_of_store(store, "history", key=key, consistency=consistency)))
 

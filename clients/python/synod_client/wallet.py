@@ -91,15 +91,16 @@ class Wallet(WebhookService):
         reference: str | None = None,
         metadata: Mapping[str, str] | None = None,
         restored: bool | None = None,
+        retry: bool | None = None,
         allow_weak_timelock: bool = False,
         idempotency_key: str | None = None,
     ) -> str:
         """Pays an address. `restored` repeats a request that a restored wallet may have paid.
 
-        `reference` is a public text that the payee sees.
+        `reference` is a public text that the payee sees. With `retry`, the key can still pay after a rejected attempt.
         """
         recipient = _given(address=address, amount_sat=amount_sat, reference=reference)
-        body: dict[str, object] = {"recipients": [recipient], "label": label}
+        body: dict[str, object] = {"recipients": [recipient], "label": label, **_given(retry=retry)}
         if metadata:
             body["metadata"] = dict(metadata)
         flags = _given(restored=restored, allow_weak_timelock=allow_weak_timelock or None)

@@ -31,11 +31,10 @@ pub enum RecordState {
 }
 
 /// Which writes a read includes.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Consistency {
     /// All that this explorer knows, including pending ones.
-    #[default]
     Latest,
     /// Those in blocks.
     Confirmed,
@@ -182,7 +181,8 @@ pub struct RecordQuery {
     /// The key.
     #[param(example = "acme")]
     pub key: String,
-    /// Which writes are included; `latest` by default.
+    /// Which writes are included. The default is `confirmed` under bft, raft and paxos, unless blocks come only on request, and
+    /// otherwise `latest`.
     #[param(inline)]
     pub consistency: Option<Consistency>,
     /// Adds a proof that can be verified offline.
@@ -195,7 +195,8 @@ pub struct RecordQuery {
 pub struct RecordListQuery {
     /// Lists only keys that begin with this text.
     pub prefix: Option<String>,
-    /// Which writes are included; `latest` by default.
+    /// Which writes are included. The default is `confirmed` under bft, raft and paxos, unless blocks come only on request, and
+    /// otherwise `latest`.
     #[param(inline)]
     pub consistency: Option<Consistency>,
     /// The most items of the page: 100 by default, at most 1,000.
@@ -211,7 +212,8 @@ pub struct RecordHistoryQuery {
     /// The key.
     #[param(example = "acme")]
     pub key: String,
-    /// Which writes are included; `latest` by default.
+    /// Which writes are included. The default is `confirmed` under bft, raft and paxos, unless blocks come only on request, and
+    /// otherwise `latest`.
     #[param(inline)]
     pub consistency: Option<Consistency>,
     /// The most items of the page: 100 by default, at most 1,000.

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use esplora_client::Error;
 use ldk_node::bitcoin::Transaction;
-use ldk_node::bitcoin::consensus::encode::{deserialize, serialize};
+use ldk_node::bitcoin::consensus::encode::{deserialize, serialize, serialize_hex};
 use lightning::io;
 use lightning::util::persist::KVStoreSync;
 
@@ -51,16 +51,25 @@ impl Outbox {
     }
 }
 
+/// Returns where transactions are posted. No fee limit applies, because a penalty or a claim must confirm before its timelock ends.
+pub(crate) fn broadcast_url(esplora: &str) -> String {
+    format!("{esplora}/tx?maxfeerate=0")
+}
+
 /// Sends a transaction. A close that is refused may lack its funding or room in the mempool, so it is undecided while the
 /// channel is unspent.
 async fn is_decided(chain: &Chain, transaction: &Transaction) -> Result<bool, Error> {
-    match chain.esplora.broadcast(transaction).await {
-        Err(Error::HttpResponse { status: 400, .. }) => match transaction.input.as_slice() {
-            [input] if input.witness.len() == FUNDING_WITNESS_ITEMS => {
-                Ok(chain.spender(input.previous_output).await?.is_some())
-            }
-            _ => Ok(true),
-        },
-        sent => sent.map(|()| true),
+    let (client, url) = (chain.esplora.client(), broadcast_url(chain.esplora.url()));
+    let request = client.post(url).body(serialize_hex(transaction));
+    let response = request.send().await?;
+    match (response.status().as_u16(), transaction.input.as_slice()) {
+        (400, [input]) if input.witness.len() == FUNDING_WITNESS_ITEMS => {
+            Ok(chain.spender(input.previous_output).await?.is_some())
+        }
+        (200..300 | 400, _) => Ok(true),
+        (status, _) => Err(Error::HttpResponse {
+            status,
+            message: response.text().await?,
+        }),
     }
 }

@@ -17,7 +17,7 @@ use ldk_node::bitcoin::{OutPoint, Transaction};
 
 use crate::confirmed::Confirmed;
 use crate::metrics::LightningMetrics;
-use crate::outbox::Outbox;
+use crate::outbox::{Outbox, broadcast_url};
 use crate::saved::Saved;
 
 /// What decides about transactions.
@@ -48,7 +48,6 @@ async fn send_on(Extract(publisher): Extract<Arc<Publisher>>, uri: Uri) -> Redir
 /// Refuses with 400, which the library takes for no error of its own.
 async fn publish(
     Extract(publisher): Extract<Arc<Publisher>>,
-    uri: Uri,
     hex: String,
 ) -> Result<Redirect, StatusCode> {
     let transaction = deserialize_hex(&hex).map_err(|_| StatusCode::BAD_REQUEST)?;
@@ -74,7 +73,7 @@ async fn publish(
         let kept = publisher.outbox.keep(&transaction);
         kept.map_err(|_| StatusCode::INTERNAL_SERVER_ERROR)?;
     }
-    Ok(send_on(Extract(publisher), uri).await)
+    Ok(Redirect::temporary(&broadcast_url(&publisher.esplora)))
 }
 
 /// Returns the output of the channel whose state a transaction is. BOLT 3 marks such a commitment in the upper bytes of its

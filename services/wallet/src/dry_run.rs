@@ -10,7 +10,7 @@ use serde::{Deserialize, de::DeserializeOwned};
 use serde_json::{Map, Value, json};
 use synod_api::wallet::SpendPreview;
 use synod_service::{ApiError, Json, extract::read_body};
-use synod_wallet_hot::hot::Order;
+use synod_wallet_hot::{explorer::Explorer, hot::Order};
 use utoipa::{
     PartialSchema as _, ToSchema,
     openapi::{Content, Ref, RefOr, ResponseBuilder, Schema},
@@ -106,8 +106,19 @@ impl<T: DeserializeOwned, S: Send + Sync> FromRequest<S> for SpendBody<T> {
 }
 
 /// Responds with what the order of a synced wallet would do.
-pub(crate) async fn preview(wallet: &OpenWallet, order: &Order) -> Result<Response, ApiError> {
-    Ok(Json(wallet.hot().dry_run(order).await.map_err(of_hot)?).into_response())
+pub(crate) async fn preview(
+    wallet: &OpenWallet,
+    explorer: &Explorer,
+    order: &Order,
+) -> Result<Response, ApiError> {
+    Ok(Json(
+        wallet
+            .hot()
+            .dry_run(explorer, order)
+            .await
+            .map_err(of_hot)?,
+    )
+    .into_response())
 }
 
 /// Adds the field to the documented bodies of spends, and the preview to their responses.

@@ -116,7 +116,10 @@ pub(crate) fn pay_batch<'a>(
         batch.order.request.token = caller.token();
         batch.order.response_key = key.map(|key| key.0);
         if wallet.is_watch_only() {
-            let (preview, _) = hot.draft_order(&batch.order).await.map_err(of_hot)?;
+            let (preview, _) = hot
+                .draft_order(Some(explorer), &batch.order)
+                .await
+                .map_err(of_hot)?;
             let mut draft = noted_draft_body(wallet, &preview.review)?.1.0;
             body.warnings = std::mem::take(&mut draft.warnings);
             body.draft = Some(draft);
@@ -141,7 +144,13 @@ pub(crate) async fn preview_batch(
     wallet.refresh(state.wallets.explorer()).await?;
     let mut body = PayoutBatch::default();
     if let Some(batch) = batch.await.map_err(of_hot)? {
-        body.preview = Some(wallet.hot().dry_run(&batch.order).await.map_err(of_hot)?);
+        body.preview = Some(
+            wallet
+                .hot()
+                .dry_run(state.wallets.explorer(), &batch.order)
+                .await
+                .map_err(of_hot)?,
+        );
         body.payouts = batch.payouts;
     }
     Ok(body)

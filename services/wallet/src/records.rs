@@ -65,7 +65,9 @@ pub(crate) async fn submit(
 
 async fn preview(state: &AppState, wallet: &OpenWallet, request: WriteRequest) -> Written {
     let (explorer, given) = (state.wallets.explorer(), request.given_fee_rate);
-    let mut writing = Writing::new(wallet.hot(), explorer, request).map_err(of_record)?;
+    let mut writing = Writing::new(wallet.hot(), explorer, request)
+        .await
+        .map_err(of_record)?;
     writing.set_fee_rate(sync_and_estimate(wallet, explorer, given).await?);
     Ok(Json(writing.dry_run().await.map_err(of_record)?).into_response())
 }
@@ -78,7 +80,9 @@ fn send<'a>(
 ) -> BoxFuture<'a, Result<RecordWrite, ApiError>> {
     Box::pin(async move {
         let (explorer, given) = (state.wallets.explorer(), request.given_fee_rate);
-        let mut writing = Writing::new(wallet.hot(), explorer, request).map_err(of_record)?;
+        let mut writing = Writing::new(wallet.hot(), explorer, request)
+            .await
+            .map_err(of_record)?;
         if let Some(paid) = Spend::new(state, wallet, writing.request())
             .repeat()
             .await?

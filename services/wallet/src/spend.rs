@@ -74,7 +74,7 @@ impl<'a> Spend<'a> {
     ) -> BoxFuture<'a, Result<Response, ApiError>> {
         Box::pin(async move {
             if is_dry_run {
-                return preview(self.wallet, &order?).await;
+                return preview(self.wallet, self.explorer, &order?).await;
             }
             Ok(paid_body(&self.pay(order).await?).into_response())
         })

@@ -27,7 +27,7 @@ use super::{
 #[derive(Debug, Default, serde::Deserialize, utoipa::IntoParams)]
 #[into_params(parameter_in = Query)]
 pub(crate) struct StakeQuery {
-    /// Proceed even if the key is unknown, slashed, another wallet's, or the last validator.
+    /// Proceed even if the key is unknown, slashed, or the last validator.
     #[serde(default)]
     force: bool,
 }
@@ -100,7 +100,11 @@ pub(crate) async fn draft(
     };
     order.request.key = key.map(|key| key.id.clone());
     order.response_key = key.map(|key| key.before_psbts(&[]));
-    let (preview, _) = wallet.hot().draft_order(&order).await.map_err(of_hot)?;
+    let (preview, _) = wallet
+        .hot()
+        .draft_order(Some(explorer), &order)
+        .await
+        .map_err(of_hot)?;
     Ok(vec![preview.review])
 }
 

@@ -237,7 +237,7 @@ pub(crate) async fn execute(
         });
         // A node may have it already, by relay or in a block.
         let submissions: Vec<_> = neighbors
-            .map(|node| node.client.submit_transaction(raw.clone()))
+            .map(|node| node.client.forward_transaction(raw.clone()))
             .collect();
         join_all(submissions).await;
     }

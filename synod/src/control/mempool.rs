@@ -128,12 +128,12 @@ async fn broadcast(network: &mut RunningNetwork, raw: bytes::Bytes) -> Result<()
     let sent = network
         .services
         .first_node()?
-        .submit_transaction(raw.clone());
+        .forward_transaction(raw.clone());
     let sent = sent.await;
     let sent = sent.map_err(|error| Failure::of_request("the mempool was not filled", &error))?;
     for node in network.services.clients().iter().skip(1) {
         // It may be in a block already.
-        if node.submit_transaction(raw.clone()).await.is_err() {
+        if node.forward_transaction(raw.clone()).await.is_err() {
             let everywhere = Condition::Transaction {
                 txid: sent.txid,
                 confirmations: 0,

@@ -148,7 +148,7 @@ pub(super) async fn share_mempools(nodes: &[NodeClient]) -> Result<(), Failure> 
                 if known.insert(entry.txid)
                     && let Ok(raw) = holder.transaction_raw(entry.txid).await
                 {
-                    let _ = node.submit_transaction(raw).await;
+                    let _ = node.forward_transaction(raw).await;
                 }
             }
         }

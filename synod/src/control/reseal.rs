@@ -124,7 +124,7 @@ async fn seal_branch(
     left.map_err(|error| Failure::of_request("the old blocks were not replaced", &error))?;
     if let Some(conflict) = conflict {
         let raw = conflict.transaction.raw();
-        let sent = try_join_all(nodes.iter().map(|it| it.submit_transaction(raw.clone()))).await;
+        let sent = try_join_all(nodes.iter().map(|it| it.forward_transaction(raw.clone()))).await;
         sent.map_err(|error| Failure::of_request("the double spend is rejected", &error))?;
     }
     let mut blocks = Vec::new();
@@ -148,7 +148,7 @@ async fn seal_block(network: &Services, nodes: &[NodeClient]) -> Result<Vec<Hash
 async fn resubmit(nodes: &[NodeClient], transactions: &[Bytes]) {
     for raw in transactions {
         // A node refuses what it has mined again, and the descendants of a double-spent payment.
-        join_all(nodes.iter().map(|it| it.submit_transaction(raw.clone()))).await;
+        join_all(nodes.iter().map(|it| it.forward_transaction(raw.clone()))).await;
     }
 }
 

@@ -212,7 +212,7 @@ impl Consortium {
         let refused = isolated.fetch(&key, Consistency::Linearizable, false).await;
         assert_eq!(refused.expect_err("no quorum").status(), Some(503));
         assert!(key.history.is_linearizable(), "{key:?}");
-        let stale = until_some("a read", || isolated.read(&key, Consistency::default())).await;
+        let stale = until_some("a read", || isolated.read(&key, Consistency::Latest)).await;
         assert_eq!(stale, old);
         assert!(!key.history.is_linearizable(), "{key:?}");
         self.heal().await;

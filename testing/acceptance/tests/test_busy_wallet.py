@@ -15,6 +15,7 @@ from synod_client import Network
 from synod_client.service import Service
 
 from network import PATIENCE_S, SOMEBODY, bearer, get, post, program
+from rejections import LOW_RATE, outdate_minimum
 
 MAX_CHAIN = 25
 # Making a wallet busy starts background work, which can outlast several steps.
@@ -25,7 +26,7 @@ WAIT = {"Prefer": "respond-async, wait=40"}
 
 @pytest.fixture
 def network(tmp_path):
-    with Network.up(tmp_path, "--test", "--nodes=1", "--wallet=shop=1btc", "--log=sqlx::query=debug") as network:
+    with Network.up(tmp_path, "--test", "--no-ephemeral", "--nodes=1", "--wallet=shop=1btc", "--log=sqlx::query=debug") as network:
         yield network
 
 
@@ -57,6 +58,11 @@ def pay(network, headers=None, **fields):
     return post(f"{network.wallet('shop').url}/payments", BODY | fields, headers=headers)
 
 
+def pay_rejected(network, folder, key=None, **fields):
+    outdate_minimum(folder / "data/wallet/wallets/shop.sqlite")
+    assert pay(network, key and {"Idempotency-Key": key}, fee_rate_sat_vb=LOW_RATE, **fields).json["code"] == "tx-rejected"
+
+
 def fill_chain(network):
     assert [pay(network).status for _ in range(MAX_CHAIN)] == [201] * MAX_CHAIN
 
@@ -79,12 +85,11 @@ def deposit(network, shop, address, blocks=0):
     shop.call("GET", "/account-events?limit=1")
 
 
-def test_refused_payments_keep_their_withdrawals_and_use_up_no_address(network, shop):
-    fill_chain(network)
+def test_refused_payments_keep_their_withdrawals_and_use_up_no_address(network, shop, tmp_path):
+    assert pay(network).status == 201
     [before], keys = shop.coins(), [f"order-{it}" for it in range(30)]
     for key in keys:
-        refusal = pay(network, {"Idempotency-Key": key}, retry=False)
-        assert (refusal.status, refusal.json["code"]) == (422, "tx-rejected")
+        pay_rejected(network, tmp_path, key)
     network.mine()
     assert pay(network, {"Idempotency-Key": keys[0]}).json["code"] == "payment-failed"
     assert pay(network).status == 201
@@ -93,10 +98,10 @@ def test_refused_payments_keep_their_withdrawals_and_use_up_no_address(network, 
     assert [it["withdrawal"]["request_id"] for it in shop.account_events() if it["type"] == "withdrawal.cancelled"] == keys
 
 
-def test_a_psbt_reserves_the_change_address_of_a_refused_payment(network, shop):
+def test_a_psbt_reserves_the_change_address_of_a_refused_payment(network, shop, tmp_path):
     fund(network, shop.new_address(), 1)
     network.mine()
-    assert pay(network, fee_rate_sat_vb=0.01).json["code"] == "tx-rejected"
+    pay_rejected(network, tmp_path)
     shop.call("POST", "/psbts", BODY)
     assert pay(network).status == 201
     assert [it["index"] for it in shop.coins() if it["keychain"] == "internal"] == [1]
@@ -130,9 +135,9 @@ def test_a_watch_only_copy_finds_the_change_that_followed_an_abandoned_chain(net
     assert sorted(it["amount_sat"] for it in watch(network, shop).coins()) == [change_sat, 100_000_000]
 
 
-def test_refused_payments_add_no_work_to_later_requests(network, shop, work):
+def test_refused_payments_add_no_work_to_later_requests(network, shop, work, tmp_path):
     def refuse(key=None):
-        assert pay(network, key and {"Idempotency-Key": key}, fee_rate_sat_vb=0.01, **{"from": [coin]}).json["code"] == "tx-rejected"
+        pay_rejected(network, tmp_path, key, **{"from": [coin]})
 
     address, coin = shop.new_address(), shop.coins()[0]["outpoint"]
     steps = {
@@ -155,7 +160,7 @@ def test_payments_wait_for_a_block_unsigned_and_hold_up_no_other_request(network
         waiting = [pool.submit(pay, network, WAIT | {"Idempotency-Key": key}) for key in ("one", "two", "two")]
         for headers in {"Prefer": "wait=1"}, {"Prefer": "wait=soon"}, None:
             refusal = pay(network, headers).json
-            assert refusal["code"] == "tx-rejected"
+            assert refusal["code"] == "chain-too-long"
             assert all(it in refusal["hint"] for it in ("only on request", "`synod mine`", "more coins", "`--mine auto`"))
         assert not any(it.done() for it in waiting)
         assert shop.payments(request_id="one") == []

@@ -17,6 +17,7 @@ from synod_client.service import Service
 from copied_files import as_disk_snapshot
 from network import PATIENCE_S, SOMEBODY, Person, Services, bearer, get, program
 from payment_references import data_script, references
+from rejections import LOW_RATE, outdate_minimum
 from restoring import declare
 
 # They have no password, which would cost two key derivations.
@@ -163,7 +164,7 @@ def test_a_payment_that_cannot_carry_its_references_is_refused(network, cli):
     assert len(references(transaction(network, pay("/payments", (OTHERS[0], "x" * 35), (OTHERS[1], "y" * 22))["txid"]))) == 2
 
 
-def test_a_key_keeps_its_reference_even_for_a_retry(network):
+def test_a_key_keeps_its_reference_even_for_a_retry(network, folder):
     payer = network.wallet("payer")
     for create in payer.pay, payer.create_payout:
         key = create.__name__
@@ -172,8 +173,9 @@ def test_a_key_keeps_its_reference_even_for_a_retry(network):
         assert first == again if key == "pay" else first["id"] == again["id"]
         for other in "B", None:
             assert refusal(create, SOMEBODY, 7000, reference=other, idempotency_key=key) == (409, "request-id-taken")
-    # Nodes reject a rate below 1 sat/vB.
-    assert refusal(payer.pay, SOMEBODY, 8000, reference="C", fee_rate=0.1, idempotency_key="retried")[0] == 422
+    outdate_minimum(folder / "data/wallet/wallets/payer.sqlite")
+    rejected = refusal(payer.pay, SOMEBODY, 8000, reference="C", fee_rate=LOW_RATE, idempotency_key="retried", retry=True)
+    assert rejected == (422, "tx-rejected")
     assert refusal(payer.pay, SOMEBODY, 8000, idempotency_key="retried") == (409, "request-id-taken")
     retry = payer.pay(SOMEBODY, 8000, reference="C", idempotency_key="retried")
     assert references(transaction(network, retry)) == {script_of(SOMEBODY): "C"}

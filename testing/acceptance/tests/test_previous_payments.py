@@ -140,7 +140,7 @@ class Requests:
         return self.rarely(self.chance.choice([None, *[f"key-{self.chance.randrange(REQUESTS * 2)}"] * 3]), "k" * 129)
 
     def fee(self):
-        return self.some(0.6, fee_rate_sat_vb=self.rarely(self.chance.choice([0.01, 2, 2, 3.5, 7, 12]), 0, 20_000))
+        return self.some(0.6, fee_rate_sat_vb=self.rarely(self.chance.choice([1, 2, 2, 3.5, 7, 12]), 20_000))
 
     def amount(self):
         return self.rarely(self.chance.randrange(20_000, 900_000), 100, 10**11)
@@ -152,7 +152,7 @@ class Requests:
             recipients.append({"address": self.rarely(address, OTHER_NETWORK, SOMEBODY), "amount_sat": self.amount(), **reference})
         coins = self.chance.sample(self.state["coins"], min(len(self.state["coins"]), 2))
         options = self.some(0.25, label=self.rarely("rent", "l" * 2000), metadata={"n": self.rarely("1", "m" * 5000)})
-        options |= self.some(0.2, unconfirmed=True, fee_from_amount=True, raise_fee=True, retry=False)
+        options |= self.some(0.2, unconfirmed=True, fee_from_amount=True, raise_fee=True) | {"retry": self.chance.random() < 0.8}
         options |= self.some(0.25, **{"from": self.rarely(coins, ["coin"], ["ab" * 32 + ":0"])})
         return {"recipients": recipients, **self.fee(), **options}
 

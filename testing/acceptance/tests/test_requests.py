@@ -17,6 +17,7 @@ from copied_files import as_disk_snapshot
 from exchange.customers import Exchange
 from exchange.deployment import Service as Program
 from network import Person, Services, get, wait_for
+from rejections import LOW_RATE, outdate_minimum
 from restoring import answer, declare, reconcile
 
 # For a test that signs a PSBT, backs the wallet up, renames it, starts it locked, or needs its seed words or the CLI.
@@ -75,6 +76,12 @@ class Shop:
         recipient = {"address": self.payee, "amount_sat": amount_sat}
         return self.wallet.call("POST", route, (recipient if route == "/payouts" else {"recipients": [recipient]}) | fields, key)
 
+    def post_rejected(self, key, amount_sat=50_000, **fields):
+        """Makes a payment that is signed and stored, and that the node rejects."""
+        self.wallet.balance()
+        outdate_minimum(self.files / "shop.sqlite")
+        assert refusal(self.post, "/payments", key, amount_sat, fee_rate_sat_vb=LOW_RATE, **fields) == "tx-rejected"
+
     def broadcast(self, draft):
         signed = self.wallet.call("POST", "/psbts/sign", {"psbt": draft["psbt"]})
         self.service.call("POST", "/v1/psbts/finalize", {"psbt": signed["psbt"], "broadcast": True})
@@ -122,7 +129,7 @@ def test_the_key_of_a_psbt_pays_once_by_any_route(shop):
 
 @with_keystore
 def test_the_payment_that_follows_an_abandoned_psbt_conflicts_with_it(shop, network):
-    draft = shop.post("/psbts", "order")
+    draft = shop.post("/psbts", "order", retry=True)
     shop.wallet.call("DELETE", f"/psbts/{shop.wallet.payment(draft['txid'])['payment']}")
     # A first attempt would select this coin.
     network.faucet(shop.wallet.new_address(), 200_000)
@@ -144,11 +151,26 @@ def test_a_draft_expires_without_a_new_block_and_can_still_be_sent(shop):
     assert shop.paid() == [50_000]
 
 
-def test_without_retries_a_read_does_not_change_what_a_key_does(shop):
+def test_by_default_a_read_does_not_change_what_a_key_does(shop):
     for key, read in ("unread", list), ("read", shop.wallet.deposits):
-        assert refusal(shop.post, "/payments", key, fee_rate_sat_vb=0.01, retry=False) == "tx-rejected"
+        shop.post_rejected(key)
         read()
         assert refusal(shop.post, "/payments", key) == "payment-failed"
+
+
+def test_by_default_an_abandoned_psbt_ends_its_key(shop):
+    shop.wallet.call("DELETE", f"/psbts/{shop.post('/psbts', 'order')['txid']}")
+    assert refusal(shop.post, "/payments", "order") == "payment-failed"
+
+
+def test_a_stored_request_keeps_its_setting_and_matches_its_repetition(shop):
+    shop.post_rejected("once")
+    assert refusal(shop.post, "/payments", "once", retry=True) == "payment-failed"
+    # Requests that an earlier release has stored without the field are like this one.
+    shop.post_rejected("order", 60_000, retry=True)
+    shop.post_rejected("order", 60_000)
+    txid = shop.post("/payments", "order", 60_000)["txid"]
+    assert [shop.post("/payments", "order", 60_000, retry=it)["txid"] for it in (None, False, True)] == [txid] * 3
 
 
 def test_a_request_records_its_token(shop):
@@ -316,7 +338,7 @@ def test_a_forgotten_batch_from_a_forgotten_address_is_detected(shop, network):
 
 
 def test_a_forgotten_payment_is_not_taken_for_a_rejected_one_with_another_key(shop):
-    assert refusal(shop.post, "/payments", "first", fee_rate_sat_vb=0.01) == "tx-rejected"
+    shop.post_rejected("first", retry=True)
     with shop.forgotten():
         txid = shop.post("/payments", "second")["txid"]
     assert shop.post("/payments?restored=true", "second")["txid"] == txid

@@ -222,7 +222,7 @@ def test_one_output_is_listed_for_one_of_two_equal_payouts(shop: Shop, network: 
 
 
 def test_the_list_settles_a_batch_that_has_paid_a_failed_payment(shop: Shop, network: Network) -> None:
-    assert refusal(shop.post, "/payments", "order", fee_rate_sat_vb=0.01) == "tx-rejected"
+    shop.post_rejected("order", retry=True)
     with lost(shop):
         shop.post("/payouts", None)
         batch = flush(shop)

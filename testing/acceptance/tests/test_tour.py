@@ -66,7 +66,7 @@ def test_a_changed_payment_is_explained_and_the_real_one_names_its_key(user, kin
 
     problem = json.loads(post(f"{user.node}/v1/transactions", forged).text)
     assert problem["code"] == CODE and PLAIN in problem["hint"]
-    assert post(f"{user.explorer}/api/tx", forged).text == f"sendrawtransaction RPC error -26: {CODE}"
+    assert post(f"{user.explorer}/api/tx", forged).text == f"sendrawtransaction RPC error -26: {CODE}, {problem['detail']}"
     (user.folder / "forged.hex").write_text(forged)
     assert PLAIN in user.run(f"{wallet} tx broadcast forged.hex", code=5)
     for action in "test", "send":

@@ -190,7 +190,7 @@ def test_a_claim_by_the_operator_lets_the_application_repeat_its_request(shop, n
 
 
 def test_a_claim_that_cannot_be_stored_leaves_its_request_cancelled(shop):
-    assert refusal(shop.post, "/payments", "order", fee_rate_sat_vb=0.01) == "tx-rejected"
+    shop.post_rejected("order", retry=True)
     assert [it["state"] for it in shop.wallet.withdrawals(request_id="order")] == ["cancelled"]
     with shop.forgotten():
         paid = shop.post("/payments", None)["txid"]
@@ -276,7 +276,7 @@ def test_a_cancelled_payment_does_not_claim_the_spend_of_its_successor(shop, net
 @pytest.mark.parametrize("end", ["cancelled", "reported", "rejected"])
 def test_an_ended_payment_claims_the_spend_that_its_caller_names(shop, network, end):
     if end == "rejected":
-        assert refusal(shop.post, "/payments", "order", fee_rate_sat_vb=0.01, retry=False) == "tx-rejected"
+        shop.post_rejected("order")
     else:
         shop.wallet.cancel(shop.post("/payments", "order")["txid"])
         network.mine(6)
@@ -298,7 +298,7 @@ def test_an_ended_payment_claims_the_spend_that_its_caller_names(shop, network, 
 
 @with_keystore
 def test_a_reconciliation_does_not_cancel_a_rejected_payment_that_was_paid_before_the_backup(shop):
-    assert refusal(shop.post, "/payments", "order", fee_rate_sat_vb=0.01, retry=False) == "tx-rejected"
+    shop.post_rejected("order")
     with shop.forgotten():
         paid = shop.post("/payments", None)["txid"]
     shop.post("/payouts", "other", 60_000)
@@ -312,7 +312,7 @@ def test_a_reconciliation_does_not_cancel_a_rejected_payment_that_was_paid_befor
 @with_keystore
 def test_a_rejected_payment_whose_retry_a_restore_has_lost_alerts_until_it_is_claimed(shop, network):
     shop.post("/payouts", "other", 60_000)
-    assert refusal(shop.post, "/payments", "order", fee_rate_sat_vb=0.01) == "tx-rejected"
+    shop.post_rejected("order", retry=True)
     backup = back_up(shop)
     paid = shop.post("/payments", "order")["txid"]
     network.mine()
@@ -795,7 +795,7 @@ def test_a_fee_bump_does_not_change_a_past_closing_balance(shop):
 
 
 def test_a_restored_draft_follows_the_payment_that_replaced_it(shop):
-    draft = shop.post("/psbts", "order")
+    draft = shop.post("/psbts", "order", retry=True)
     with shop.forgotten():
         shop.wallet.call("DELETE", f"/psbts/{shop.wallet.payment(draft['txid'])['payment']}")
         paid = shop.post("/payments", "order", fee_rate_sat_vb=9)["txid"]

@@ -7,6 +7,7 @@ import pytest
 from synod_client import WALLET_PASSPHRASE, ControlError, Network, Wallet
 
 from network import SOMEBODY, get
+from rejections import LOW_RATE, outdate_minimum
 from restoring import answer, declare
 from test_requests import Shop, refusal, with_keystore
 
@@ -35,7 +36,7 @@ def failure(call, *arguments, **fields):
 
 def test_a_key_that_was_replaced_is_left_out_as_its_error_says(shop):
     with shop.forgotten():
-        assert refusal(shop.post, "/payments", "order", fee_rate_sat_vb=0.01, retry=False) == "tx-rejected"
+        shop.post_rejected("order")
         assert "never repeat this one, not even after a restore" in failure(shop.post, "/payments", "order").message
         paid = shop.post("/payments", "order-again")["txid"]
     declare(shop.wallet)
@@ -45,9 +46,10 @@ def test_a_key_that_was_replaced_is_left_out_as_its_error_says(shop):
 
 
 def test_a_replaced_key_shows_that_it_has_taken_the_transaction_of_the_new_one(shop):
+    outdate_minimum(shop.files / "shop.sqlite")
     shop.network.set_node("node-1", "stopped")
     try:
-        unsent = shop.post("/payments", "order", fee_rate_sat_vb=0.01)["txid"]
+        unsent = shop.post("/payments", "order", fee_rate_sat_vb=LOW_RATE)["txid"]
     finally:
         shop.network.set_node("node-1", "running")
     with shop.forgotten():
@@ -107,7 +109,7 @@ def test_a_dry_run_shows_what_a_repeated_payment_would_get_and_claims_nothing(sh
 
     assert refusal(preview, "restored=true", "lost") == "not-restored"
     known = shop.post("/payments", "known", 40_000)["txid"]
-    assert refusal(shop.post, "/payments", "ended", 60_000, fee_rate_sat_vb=0.01, retry=False) == "tx-rejected"
+    shop.post_rejected("ended", 60_000)
     referenced = {"recipients": [{"address": shop.payee, "amount_sat": 80_000, "reference": "INV-1"}], "dry_run": True}
     with shop.forgotten():
         lost, named, bare = (shop.post("/payments", None, sat)["txid"] for sat in (50_000, 60_000, 80_000))
@@ -131,7 +133,7 @@ def test_a_dry_run_shows_what_a_repeated_payment_would_get_and_claims_nothing(sh
 
 
 def test_each_wrong_use_of_paid_by_has_its_own_reason(shop):
-    assert refusal(shop.post, "/payments", "order", fee_rate_sat_vb=0.01, retry=False) == "tx-rejected"
+    shop.post_rejected("order")
     rejected = shop.wallet.withdrawals(request_id="order")[0]["attempts"][0]["txid"]
     own = shop.post("/payments", "own")["txid"]
     with shop.forgotten():

@@ -14,14 +14,20 @@ from synod_client.service import Service
 from drop_in import bitcoind
 from exchange.customers import Exchange
 from network import PATIENCE_S, SOMEBODY, Process, bearer, free_port, get, program, wait_for
+from rejections import LOW_RATE, outdate_minimum
 from restoring import declare, reconcile
 
 PASSPHRASE = {"passphrase": WALLET_PASSPHRASE}
 
 
 @pytest.fixture(scope="module")
-def shared(tmp_path_factory):
-    with Network.up(tmp_path_factory.mktemp("net"), "--test", "--nodes", "1") as network:
+def folder(tmp_path_factory):
+    return tmp_path_factory.mktemp("net")
+
+
+@pytest.fixture(scope="module")
+def shared(folder):
+    with Network.up(folder, "--test", "--no-ephemeral", "--nodes", "1") as network:
         yield network
 
 
@@ -41,6 +47,13 @@ def reopen(network, wallet):
 def restore(wallet, backup):
     wallet.call("DELETE", "?confirmed=true")
     wallet.call("POST", "/restore", {"backup": backup, **PASSPHRASE})
+
+
+def pay_rejected(folder, wallet, amount_sat, key, **options):
+    outdate_minimum(folder / f"data/wallet/wallets/{wallet.name}.sqlite")
+    with pytest.raises(ControlError) as refusal:
+        wallet.pay(SOMEBODY, amount_sat, fee_rate=LOW_RATE, idempotency_key=key, retry=True, **options)
+    assert refusal.value.code == "tx-rejected"
 
 
 def watch(network, wallet, name):
@@ -191,11 +204,9 @@ def test_a_batch_that_was_retried_after_the_backup_is_not_failed_again(network):
     wallet.call("DELETE", "?confirmed=true")
 
 
-def test_a_withdrawal_that_was_retried_after_the_backup_is_not_cancelled(network):
+def test_a_withdrawal_that_was_retried_after_the_backup_is_not_cancelled(network, folder):
     wallet = network.create_wallet("repeated", 1_000_000)
-    with pytest.raises(ControlError) as refusal:
-        wallet.pay(SOMEBODY, 50_000, fee_rate=0.01, idempotency_key="order")
-    assert refusal.value.code == "tx-rejected"
+    pay_rejected(folder, wallet, 50_000, "order")
     wallet.pay(SOMEBODY, 60_000)
     backup = wallet.call("POST", "/backup", PASSPHRASE)["backup"]
     wallet.pay(SOMEBODY, 50_000, idempotency_key="order")
@@ -204,8 +215,7 @@ def test_a_withdrawal_that_was_retried_after_the_backup_is_not_cancelled(network
     with pytest.raises(ControlError, match="no request has claimed"):
         reconcile(wallet)
     wallet.call("POST", "/unlock", PASSPHRASE)
-    with pytest.raises(ControlError):
-        wallet.pay(SOMEBODY, 55_000, fee_rate=0.01, idempotency_key="later", restored=True)
+    pay_rejected(folder, wallet, 55_000, "later", restored=True)
     assert [wallet.withdrawals(request_id=key)[0]["state"] for key in ("order", "later")] == ["suspended", "cancelled"]
 
 
@@ -232,12 +242,11 @@ def repeat_payment(wallet, key, amount_sat, **options):
     return wallet.call("POST", "/payments?restored=true", body, idempotency_key=key)["txid"]
 
 
-def test_a_repeated_direct_payment_is_neither_paid_again_nor_taken_for_an_equal_payout(network):
+def test_a_repeated_direct_payment_is_neither_paid_again_nor_taken_for_an_equal_payout(network, folder):
     wallet = network.create_wallet("direct", 1_000_000)
     wallet.configure_payouts(paused=True)
     payout = wallet.create_payout(SOMEBODY, 50_000)["id"]
-    with pytest.raises(ControlError):
-        wallet.pay(SOMEBODY, 70_000, fee_rate=0.01, idempotency_key="retried")
+    pay_rejected(folder, wallet, 70_000, "retried")
     wallet.pay(SOMEBODY, 50_000)
     backup = wallet.call("POST", "/backup", PASSPHRASE)["backup"]
     paid = {"retried": wallet.pay(SOMEBODY, 70_000, idempotency_key="retried"), "equal": wallet.bump(wallet.pay(SOMEBODY, 50_000))}

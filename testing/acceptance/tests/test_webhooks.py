@@ -377,7 +377,7 @@ class Proxy(Handler):
 
         with contextlib.suppress(OSError):
             interceptors = self.server.interceptors
-            status, content = interceptors.pop()(forward) if self.path == "/api/tx" and interceptors else forward()
+            status, content = interceptors.pop()(forward) if self.path.startswith("/api/tx?") and interceptors else forward()
             self.send_response(status)
             self.end_headers()
             self.wfile.write(content)

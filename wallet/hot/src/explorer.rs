@@ -41,6 +41,7 @@ use synod_wallet_core::{
 pub use self::contract::{ContractSpend, ContractState, MAX_CONTRACT_TRANSACTIONS};
 pub use self::feed::FeedPage;
 pub use self::records::{ProblemKind, ReadError};
+pub use self::transactions::Fee;
 use crate::finality::Finality;
 
 /// Requests that run at a time in one sync.
@@ -173,9 +174,17 @@ impl Explorer {
     ///
     /// # Errors
     /// [`ExplorerError::Rejected`] with the network's words when it is refused.
-    pub async fn broadcast(&self, transaction: &Transaction) -> Result<(), ExplorerError> {
+    pub async fn broadcast(
+        &self,
+        transaction: &Transaction,
+        fee: Fee,
+    ) -> Result<(), ExplorerError> {
+        let path = match fee {
+            Fee::Checked => "/tx?maxfeerate=0",
+            Fee::Unchecked => "/tx",
+        };
         let body = ("text/plain", serialize_hex(transaction));
-        let response = self.http.send("/tx", Some(body)).await?;
+        let response = self.http.send(path, Some(body)).await?;
         match response.success() {
             // Correctness: a node may have accepted the first copy, so this refusal is not definite.
             Err(ExplorerError::Rejected(reason)) if response.is_resent => {
@@ -227,6 +236,13 @@ impl Explorer {
         let estimates = self.http.get("/fee-estimates").await?.json()?;
         let estimate = esplora_client::convert_fee_rate(FEE_TARGET_BLOCKS, estimates);
         Ok(estimate.map_or(FeeRate::BROADCAST_MIN, |rate| fee_rate_of(rate.into())))
+    }
+
+    /// Returns the lowest fee rate that the mempool accepts now, in sat/kvB; `None` if the explorer does not say.
+    pub(crate) async fn min_fee(&self) -> Option<u32> {
+        let response = self.http.send("/v1/fees/precise", None).await.ok()?;
+        let rate = response.json::<serde_json::Value>().ok()?["minimumFee"].as_f64()?;
+        format!("{:.0}", rate * 1000.0).parse().ok()
     }
 
     /// Returns the fee rate for a confirmation in the next block; zero on a network without fees.

@@ -41,7 +41,7 @@ pub struct WriteRequest {
     pub payload: Payload,
     /// How a change of writers relates to the current list.
     pub edit: WritersEdit,
-    /// The state to wait for.
+    /// The state to wait for; by default the one in which reads see the write, or `confirmed` if it has conditions.
     pub wait: Option<RecordState>,
     /// The fee rate.
     pub fee_rate: FeeRate,
@@ -72,7 +72,7 @@ pub fn writer(wallet: &HotWallet) -> Result<Address, RecordError> {
 
 impl<'a> Writing<'a> {
     /// Checks a request against the limits of the format.
-    pub fn new(
+    pub async fn new(
         wallet: &'a HotWallet,
         explorer: &'a Explorer,
         request: WriteRequest,
@@ -89,10 +89,11 @@ impl<'a> Writing<'a> {
                 .with_fee_rate(request.given_fee_rate),
             writers_read_at: None,
         };
-        let wait = request.wait.unwrap_or(match payload.conditions() {
-            [] => RecordState::Pending,
-            _ => RecordState::Confirmed,
-        });
+        let wait = match (request.wait, payload.conditions()) {
+            (Some(wait), _) => wait,
+            (None, []) => Box::pin(explorer.visible_state()).await,
+            (None, _) => RecordState::Confirmed,
+        };
         Ok(Self {
             wallet,
             explorer,
@@ -165,7 +166,10 @@ impl<'a> Writing<'a> {
     /// Checks the write and describes its transaction, without waiting for earlier writes.
     pub async fn dry_run(&mut self) -> Result<SpendPreview, RecordError> {
         self.next_step(false).await?;
-        Ok(self.wallet.dry_run_record(&self.order).await?)
+        Ok(self
+            .wallet
+            .dry_run_record(self.explorer, &self.order)
+            .await?)
     }
 
     /// Like [`Self::send`] for a write without a request id, but returns `None` instead of waiting for earlier writes.

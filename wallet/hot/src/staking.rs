@@ -3,9 +3,11 @@
 mod error;
 mod names;
 mod notices;
+mod registration;
 mod request;
 mod rewards;
 mod risk;
+mod seat;
 mod status;
 
 use std::collections::BTreeSet;
@@ -37,7 +39,7 @@ pub struct Staking<'a> {
     explorer: &'a Explorer,
     owner: StakeOwner,
     terms: StakeTerms,
-    /// Whether unknown, slashed and foreign keys are accepted.
+    /// Whether unknown and slashed keys are accepted.
     pub is_forced: bool,
 }
 
@@ -75,9 +77,10 @@ impl<'a> Staking<'a> {
         self.wallet
             .fetch_ancestors(Some(self.explorer), parents, false)
             .await?;
-        let risk = self.assess(&plan.action).await?;
-        let order =
+        let (risk, seat) = self.assess(&plan.action).await?;
+        let mut order =
             Order::of_stake(plan, overrides).with_request(Request::new(None, request.purpose()));
+        order.notes.extend(seat);
         Ok((order, risk))
     }
 
@@ -104,12 +107,14 @@ impl<'a> Staking<'a> {
                 self.release(coins, kept)?
             }
             StakeRequest::Redelegate(selection, delegate) => {
-                let mut coins = select(&self.find().await?, &selection)?;
+                let stake = self.find().await?;
+                let mut coins = select(&stake, &selection)?;
                 if matches!(selection, Selection::Delegate(_))
                     && coins.iter().any(StakeCoin::is_delegation)
                 {
                     coins.retain(StakeCoin::is_delegation);
                 }
+                self.check_movable(&stake, &coins)?;
                 StakeAction::Redelegate { coins, delegate }
             }
             StakeRequest::Withdraw(outputs) => {
@@ -143,6 +148,39 @@ impl<'a> Staking<'a> {
         })
     }
 
+    /// As [`Self::free_height`]; an unconfirmed unbonding counts as confirmed by the next block.
+    fn first_release(&self, stake: &Stake, entry: &StakeEntry) -> Option<u32> {
+        let confirmed = StakeEntry {
+            height: Some(entry.height.unwrap_or(stake.height.saturating_add(1))),
+            ..entry.clone()
+        };
+        self.free_height(stake, &confirmed)
+    }
+
+    /// Refuses delegations that are unconfirmed, or still liable for a former key. Votes move at any time.
+    fn check_movable(&self, stake: &Stake, coins: &[StakeCoin]) -> Result<(), StakingError> {
+        if self.terms.has_liquid_votes() || !self.terms.is_amended {
+            return Ok(());
+        }
+        let (next, mut heights) = (stake.height.saturating_add(1), Vec::new());
+        for outpoint in coins
+            .iter()
+            .filter(|it| it.is_delegation())
+            .map(StakeCoin::outpoint)
+        {
+            let entry = entry(stake, outpoint)?;
+            heights.push((entry.height.unwrap_or(next).saturating_add(1), outpoint));
+            if entry.is_redelegated {
+                let moved = entry.first_height.unwrap_or(next);
+                heights.push((moved.saturating_add(self.terms.unbonding_blocks), outpoint));
+            }
+        }
+        match last_after_next_block(stake, heights) {
+            Some((height, outpoint)) => Err(StakingError::Unmovable(outpoint, height)),
+            None => Ok(()),
+        }
+    }
+
     fn is_free(&self, stake: &Stake, entry: &StakeEntry) -> bool {
         let next = stake.height.saturating_add(1);
         self.free_height(stake, entry)
@@ -155,14 +193,13 @@ impl<'a> Staking<'a> {
         stake: &Stake,
         outputs: &[OutPoint],
     ) -> Result<Vec<StakeCoin>, StakingError> {
+        let mut releases = Vec::new();
         for outpoint in outputs {
-            let entry = entry(stake, *outpoint)?;
-            if let Some(free) = self
-                .free_height(stake, entry)
-                .filter(|_| !self.is_free(stake, entry))
-            {
-                return Err(StakingError::Locked(*outpoint, free));
-            }
+            let release = self.first_release(stake, entry(stake, *outpoint)?);
+            releases.extend(release.map(|height| (height, *outpoint)));
+        }
+        if let Some((height, outpoint)) = last_after_next_block(stake, releases) {
+            return Err(StakingError::Locked(outpoint, height));
         }
         if !outputs.is_empty() {
             return named(stake, outputs);
@@ -179,10 +216,22 @@ impl<'a> Staking<'a> {
                 .await?,
         );
         if coins.is_empty() {
-            return Err(StakingError::NothingFree);
+            let rewards = self.reward_releases(stake).await?;
+            let releases = stake
+                .entries
+                .iter()
+                .filter_map(|it| self.first_release(stake, it));
+            let first = releases.chain(rewards.iter().map(|it| it.1)).min();
+            return Err(StakingError::NothingFree(first));
         }
         Ok(coins)
     }
+}
+
+/// Returns the output that can be spent last, with the first block for that, unless the next block can spend all of them.
+fn last_after_next_block(stake: &Stake, heights: Vec<(u32, OutPoint)>) -> Option<(u32, OutPoint)> {
+    let last = heights.into_iter().max();
+    last.filter(|(height, _)| *height > stake.height.saturating_add(1))
 }
 
 fn select(stake: &Stake, selection: &Selection) -> Result<Vec<StakeCoin>, StakingError> {

@@ -56,6 +56,7 @@ impl PreparedSweep {
             unconfirmed,
             is_cut_off,
         } = find_coins(explorer, &keys, gap).await?;
+        wallet.check_fee_rate(Some(explorer), fee_rate).await?;
         let found = all.len() + deferred;
         let parents: Vec<Txid> = unconfirmed.keys().copied().collect();
         wallet

@@ -139,9 +139,9 @@ fn is_rare(command: &str, option: &str) -> bool {
         "data" | "explorer" => command != "serve",
         "account" | "birthday" | "words" | "type" => command == "create",
         "amount" | "from" | "to" => command == "send",
-        "offline" | "explorer-timeout" | "max-inputs" | "recovery-path" | "no-retry"
-        | "restored" | "unconfirmed" | "fee-from-amount" | "encoding" | "keep-open"
-        | "reference-column" | "no-references" => true,
+        "offline" | "explorer-timeout" | "max-inputs" | "recovery-path" | "retry" | "restored"
+        | "unconfirmed" | "fee-from-amount" | "encoding" | "keep-open" | "reference-column"
+        | "no-references" => true,
         _ => {
             ["allow-", "password-", "bip39-"]
                 .iter()

@@ -163,7 +163,7 @@ pub struct Request {
     pub instruction: Instruction,
     /// Whether all its attempts are PSBTs.
     pub is_psbt: bool,
-    /// Whether it gets no second attempt.
+    /// Whether it gets no second attempt. A repetition does not change that.
     pub is_single: bool,
 }
 

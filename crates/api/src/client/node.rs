@@ -16,6 +16,7 @@ use serde::Deserialize;
 use super::http::{Http, OCTETS, constructors};
 use super::{ClientError, ClientOptions, EventStream, LONG_POLL_GRACE, SLOW_TIMEOUT};
 use crate::HashHex;
+use crate::node::admission::NO_FEE_LIMIT;
 use crate::node::{
     AddPeer, ApprovedChange, BlockBody, ChainStatus, ChainTip, ChainTips, ChangeMembers, DevClock,
     DevHash, DevMine, DevMined, DevTime, Duties, DutiesQuery, EvidencePage, FeeEstimates,
@@ -24,6 +25,9 @@ use crate::node::{
     SubmitBlock, SubmitEvidence, SubmitTransaction, SubmitWork, SubmittedEvidence, Template,
     TemplateQuery, TestTransaction, Topic, TransactionBody, ValidatorPage, ValidatorsQuery, mining,
 };
+
+/// The query parameter that limits the fee rate of a transaction.
+const FEE_LIMIT: &str = "max_fee_sat_kvb";
 
 /// A client of the node's routes.
 #[derive(Clone)]
@@ -183,16 +187,19 @@ impl NodeClient {
             .await
     }
 
-    /// Posts a raw transaction to `POST /v1/transactions?hold_orphan=false`: if its parents are missing, the node
-    /// does not keep it.
-    pub async fn submit_transaction_unless_orphan(
+    /// Like [`Self::submit_transaction`] without a limit, for a transaction that another node has accepted or whose fee the caller
+    /// has checked.
+    pub async fn forward_transaction(
         &self,
         transaction: impl Into<Bytes>,
     ) -> Result<SubmitTransaction, ClientError> {
-        self.submit_transaction_within(transaction, None).await
+        let request = self.post_within(&["v1", "transactions"], Some(NO_FEE_LIMIT));
+        let request = request.header(CONTENT_TYPE, OCTETS);
+        self.http.json(request.body(transaction.into())).await
     }
 
-    /// Like [`Self::submit_transaction_unless_orphan`], and rejects a fee rate above a limit.
+    /// Posts a raw transaction to `POST /v1/transactions?hold_orphan=false`: if its parents are missing, the node
+    /// does not keep it. Without a limit on the fee rate, the node's default applies.
     pub async fn submit_transaction_within(
         &self,
         transaction: impl Into<Bytes>,
@@ -200,7 +207,7 @@ impl NodeClient {
     ) -> Result<SubmitTransaction, ClientError> {
         let limit = max_fee_sat_kvb.map(|it| it.to_string());
         let mut query = vec![("hold_orphan", "false")];
-        query.extend(limit.as_deref().map(|it| ("max_fee_sat_kvb", it)));
+        query.extend(limit.as_deref().map(|it| (FEE_LIMIT, it)));
         let request = self
             .http
             .request(Method::POST, &["v1", "transactions"], &query)
@@ -209,23 +216,54 @@ impl NodeClient {
         self.http.json(request).await
     }
 
+    /// Like [`Self::submit_transaction_within`] without a limit, for a wallet that has checked the fee.
+    pub async fn submit_checked_transaction(
+        &self,
+        transaction: impl Into<Bytes>,
+    ) -> Result<SubmitTransaction, ClientError> {
+        self.submit_transaction_within(transaction, Some(NO_FEE_LIMIT))
+            .await
+    }
+
     /// Posts a raw transaction to `POST /v1/transactions/test`.
     pub async fn test_transaction(
         &self,
         transaction: impl Into<Bytes>,
     ) -> Result<TestTransaction, ClientError> {
-        self.http
-            .json(
-                self.http
-                    .post_bytes(&["v1", "transactions", "test"], transaction),
-            )
-            .await
+        self.test_transaction_within(transaction, None).await
+    }
+
+    /// Like [`Self::test_transaction`], with a limit on the fee rate in place of the node's default.
+    pub async fn test_transaction_within(
+        &self,
+        transaction: impl Into<Bytes>,
+        max_fee_sat_kvb: Option<u32>,
+    ) -> Result<TestTransaction, ClientError> {
+        let request = self.post_within(&["v1", "transactions", "test"], max_fee_sat_kvb);
+        let request = request.header(CONTENT_TYPE, OCTETS);
+        self.http.json(request.body(transaction.into())).await
     }
 
     /// Posts raw transactions in hex, parents first, to `POST /v1/transactions/package`.
     pub async fn submit_package(&self, package: &[String]) -> Result<PackageResult, ClientError> {
-        let request = self.http.post(&["v1", "transactions", "package"], &package);
-        self.http.json(request.timeout(SLOW_TIMEOUT)).await
+        self.submit_package_within(package, None).await
+    }
+
+    /// Like [`Self::submit_package`], with a limit on the fee rate in place of the node's default.
+    pub async fn submit_package_within(
+        &self,
+        package: &[String],
+        max_fee_sat_kvb: Option<u32>,
+    ) -> Result<PackageResult, ClientError> {
+        let request = self.post_within(&["v1", "transactions", "package"], max_fee_sat_kvb);
+        let request = request.json(package).timeout(SLOW_TIMEOUT);
+        self.http.json(request).await
+    }
+
+    fn post_within(&self, path: &[&str], max_fee_sat_kvb: Option<u32>) -> reqwest::RequestBuilder {
+        let limit = max_fee_sat_kvb.map(|it| it.to_string());
+        let query = limit.as_deref().map(|it| (FEE_LIMIT, it));
+        self.http.request(Method::POST, path, query.as_slice())
     }
 
     /// Reads `GET /v1/outputs/{txid}/{vout}`.

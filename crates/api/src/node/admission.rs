@@ -5,6 +5,11 @@ use utoipa::ToSchema;
 
 use crate::{AmountSat, HashHex, HexBytes};
 
+/// The highest fee rate of a broadcast that names no limit, in satoshis per 1000 virtual bytes, as in Bitcoin Core.
+pub const DEFAULT_FEE_LIMIT: u32 = 10_000_000;
+/// The `max_fee_sat_kvb` that allows any fee.
+pub const NO_FEE_LIMIT: u32 = u32::MAX;
+
 /// Transactions to test or submit.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
@@ -18,7 +23,8 @@ pub struct Admit {
     /// True to change nothing; each transaction must then pay for itself.
     #[serde(default)]
     pub dry_run: bool,
-    /// Rejects a transaction with a higher fee rate, in satoshis per 1000 virtual bytes.
+    /// Rejects a transaction with a higher fee rate, in satoshis per 1000 virtual bytes. The default is 10,000,000, unless the
+    /// network's minimum is that high; 4294967295 allows any fee.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub max_fee_sat_kvb: Option<u32>,
 }

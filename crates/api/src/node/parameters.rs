@@ -46,6 +46,9 @@ pub struct ChainParameters {
     /// Whether the network accepts only members and listed followers as peers, and no foreign web origin; absent if it is open.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_closed: bool,
+    /// Whether blocks are made only on request, as under `synod up --mine manual`; absent if they come by themselves.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_manual: bool,
 }
 
 /// A difficulty adjustment schedule.

@@ -11,10 +11,11 @@ use crate::HashHex;
 #[into_params(parameter_in = Query)]
 #[non_exhaustive]
 pub struct StoreQuery {
-    /// Which writes are included; `latest` by default.
+    /// Which writes are included. The default is `confirmed` under bft, raft and paxos, unless blocks come only on request, and
+    /// otherwise `latest`.
     #[param(inline)]
     pub consistency: Option<Consistency>,
-    /// Lists the pending batches, which only `latest` includes.
+    /// Lists the pending batches. Only `latest` includes them, so that becomes the default.
     pub pending: Option<bool>,
 }
 

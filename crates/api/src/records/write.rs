@@ -67,7 +67,7 @@ pub struct CreateStore {
     #[serde(default)]
     #[schema(max_items = 100)]
     pub writers: Vec<String>,
-    /// The state to wait for; `pending` by default.
+    /// The state to wait for. The default is `confirmed` where that is the default of reads, and otherwise `pending`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub wait: Option<RecordState>,
     /// The fee rate in sat/vB; the network's estimate, when absent.
@@ -82,7 +82,7 @@ pub struct SetWriters {
     /// The addresses that may write besides the owner.
     #[schema(max_items = 100)]
     pub writers: Vec<String>,
-    /// The state to wait for; `pending` by default.
+    /// The state to wait for. The default is `confirmed` where that is the default of reads, and otherwise `pending`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub wait: Option<RecordState>,
     /// The fee rate in sat/vB; the network's estimate, when absent.
@@ -116,7 +116,7 @@ pub struct ChangeWriters {
     /// Does not wait for the pending writes of removed writers, which may then be ignored.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub force: bool,
-    /// The state to wait for; `pending` by default.
+    /// The state to wait for. The default is `confirmed` where that is the default of reads, and otherwise `pending`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub wait: Option<RecordState>,
     /// The fee rate in sat/vB; the network's estimate, when absent.
@@ -150,7 +150,8 @@ pub struct WriteRecords {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(max_items = 1000)]
     pub conditions: Vec<RecordCondition>,
-    /// The state to wait for. The default is `pending`, and with conditions `confirmed`, because only a block decides them.
+    /// The state to wait for. The default is `confirmed` where that is the default of reads, and with conditions, because only
+    /// a block decides them. Otherwise it is `pending`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub wait: Option<RecordState>,
     /// The fee rate in sat/vB; the network's estimate, when absent.

@@ -42,8 +42,8 @@ pub struct PaymentRequest {
     /// Names and texts of the application, at most 4096 bytes of JSON. The withdrawal and its events have them.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub metadata: BTreeMap<String, String>,
-    /// With `false`, the key never pays after a rejected or abandoned attempt. Otherwise it does until the wallet has reported its
-    /// withdrawal as `cancelled`, which any read of deposits, withdrawals or account events can cause.
+    /// By default the key never pays after a rejected or abandoned attempt. With `true` it does until the wallet has reported its
+    /// withdrawal as `cancelled`, which any read of deposits, withdrawals or account events can cause. The first attempt decides.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub retry: Option<bool>,
     /// Has the service raise its fee like that of a batch, if the payout queue has a `max_fee_rate_sat_vb`.

@@ -8,6 +8,8 @@ use std::sync::Arc;
 
 use synod_primitives::{Block, OutPoint, PeerId, Transaction, Txid, Weight, Wtxid};
 
+use crate::FeeRate;
+
 /// The maximum weight of an orphan.
 pub const MAX_ORPHAN_WEIGHT: Weight = Weight(400_000);
 /// Seconds after which an orphan is dropped.
@@ -40,6 +42,7 @@ struct Orphan {
     peers: BTreeSet<PeerId>,
     expires_at: u64,
     sequence: u64,
+    max_fee_rate: Option<FeeRate>,
 }
 
 /// The count and size of one peer's orphans.
@@ -116,6 +119,19 @@ impl OrphanPool {
         self.orphans.contains_key(&wtxid)
     }
 
+    /// Keeps the limit of an orphan's last sender until its fee is known.
+    pub fn set_max_fee_rate(&mut self, wtxid: &Wtxid, limit: Option<FeeRate>) {
+        if let Some(orphan) = self.orphans.get_mut(wtxid) {
+            orphan.max_fee_rate = limit;
+        }
+    }
+
+    /// Returns the fee rate above which an orphan is not admitted.
+    #[must_use]
+    pub fn max_fee_rate(&self, wtxid: &Wtxid) -> Option<FeeRate> {
+        self.orphans.get(wtxid)?.max_fee_rate
+    }
+
     fn insert(&mut self, transaction: &Transaction, peer: PeerId, now: u64) {
         let wtxid = transaction.wtxid();
         self.next_sequence += 1;
@@ -133,6 +149,7 @@ impl OrphanPool {
                 peers: BTreeSet::from([peer]),
                 expires_at: now.saturating_add(ORPHAN_EXPIRY_S),
                 sequence: self.next_sequence,
+                max_fee_rate: None,
             },
         );
         self.charge(peer, transaction.size());

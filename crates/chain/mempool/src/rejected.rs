@@ -105,7 +105,7 @@ pub enum Rejected {
     #[error("the mempool is full of transactions that pay more")]
     MempoolFull,
     /// Its fee is above what its sender allows.
-    #[error("the fee of {fee_sat} sat exceeds the sender's limit of {limit_sat} sat")]
+    #[error("the fee of {fee_sat} sat exceeds the limit of {limit_sat} sat")]
     MaxFeeExceeded {
         /// The fee.
         fee_sat: i64,

@@ -17,6 +17,10 @@ impl Node {
         admitted: &mut Vec<Txid>,
     ) -> Admission {
         match rejected.class() {
+            // The limit is that of one sender, so the transaction is still wanted from peers.
+            _ if matches!(rejected, Rejected::MaxFeeExceeded { .. }) => {
+                Admission::Rejected(rejected)
+            }
             RejectionClass::MissingInputs if submitted.options.discard_orphan => {
                 Admission::Rejected(rejected)
             }
@@ -66,6 +70,11 @@ impl Node {
             .orphans
             .add(&submitted.transaction, submitted.from, now)
         {
+            let (wtxid, limit) = (
+                submitted.transaction.wtxid(),
+                submitted.options.max_fee_rate,
+            );
+            unadmitted.orphans.set_max_fee_rate(&wtxid, limit);
             Admission::Held(rejected)
         } else {
             Admission::Rejected(rejected)
@@ -101,6 +110,14 @@ impl Node {
         Admission::Rejected(rejected)
     }
 
+    /// Returns the options with which an orphan was submitted.
+    fn orphan_options(&self, orphan: &Transaction) -> Options {
+        Options {
+            max_fee_rate: read(&self.unadmitted).orphans.max_fee_rate(&orphan.wtxid()),
+            ..Options::default()
+        }
+    }
+
     /// Submits one parent with one child; their coins have been fetched one by one before.
     fn submit_pair(
         &self,
@@ -108,7 +125,7 @@ impl Node {
         now: u64,
         admitted: &mut Vec<Txid>,
     ) -> [Option<mempool::Accepted>; 2] {
-        let result = self.accept_package(pair, Options::default(), now);
+        let result = self.accept_package(pair, self.orphan_options(&pair[1]), now);
         let mut members = result.members.into_iter().map(|member| match member {
             MemberResult::Accepted { accepted, .. } => {
                 admitted.push(accepted.txid);
@@ -137,7 +154,7 @@ impl Node {
                 .into_iter()
                 .map(|(child, from)| SubmittedTransaction {
                     transaction: Transaction::clone(&child),
-                    options: Options::default(),
+                    options: self.orphan_options(&child),
                     from,
                 })
                 .collect();

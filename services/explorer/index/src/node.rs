@@ -339,13 +339,17 @@ impl Node {
         }
     }
 
-    /// Submits a transaction to the node, which keeps nothing that it rejects.
-    pub async fn submit(&self, raw: Bytes) -> Result<Txid, ClientError> {
+    /// Submits a transaction to the node, which keeps nothing that it rejects. Without a limit on the fee rate, the node's applies.
+    pub async fn submit(
+        &self,
+        raw: Bytes,
+        max_fee_sat_kvb: Option<u32>,
+    ) -> Result<Txid, ClientError> {
         let mut attempts = 0;
         let submitted = self.request(|node| {
             attempts += 1;
             let raw = raw.clone();
-            async move { node.submit_transaction_unless_orphan(raw).await }
+            async move { node.submit_transaction_within(raw, max_fee_sat_kvb).await }
         });
         match submitted.await {
             // Correctness: the lost node may have accepted it, so the next one's rejection is not definite.
@@ -369,7 +373,7 @@ impl Node {
             {
                 let (node, raw) = (node.clone(), raw.clone());
                 tokio::spawn(async move {
-                    tokio::time::timeout(PAGE_TIMEOUT, node.submit_transaction(raw)).await
+                    tokio::time::timeout(PAGE_TIMEOUT, node.forward_transaction(raw)).await
                 });
             }
         }
@@ -377,14 +381,32 @@ impl Node {
 
     /// Tests whether the node would accept a transaction.
     pub async fn test(&self, raw: Bytes) -> Result<synod_api::node::TestTransaction, ClientError> {
+        self.test_within(raw, None).await
+    }
+
+    /// As [`Self::test`], with a limit on the fee rate in place of the node's.
+    pub async fn test_within(
+        &self,
+        raw: Bytes,
+        max_fee_sat_kvb: Option<u32>,
+    ) -> Result<synod_api::node::TestTransaction, ClientError> {
         let raw = &raw;
-        self.request(|node| async move { node.test_transaction(raw.clone()).await })
-            .await
+        self.request(|node| async move {
+            node.test_transaction_within(raw.clone(), max_fee_sat_kvb)
+                .await
+        })
+        .await
     }
 
     /// Submits a package of dependent transactions to the node.
-    pub async fn submit_package(&self, package: &[String]) -> Result<PackageResult, ClientError> {
-        self.client().submit_package(package).await
+    pub async fn submit_package(
+        &self,
+        package: &[String],
+        max_fee_sat_kvb: Option<u32>,
+    ) -> Result<PackageResult, ClientError> {
+        self.client()
+            .submit_package_within(package, max_fee_sat_kvb)
+            .await
     }
 
     /// Returns whether the node mines blocks on request, as development nodes do.
@@ -419,14 +441,6 @@ impl Node {
     /// Lists the ends of all branches.
     pub async fn tips(&self) -> Result<Vec<ChainTip>, ClientError> {
         self.request(|node| async move { node.tips().await }).await
-    }
-
-    /// Reads the height of the stake amendment, which a restart of the node can change.
-    pub async fn amendment_height(&self) -> Result<Option<u32>, ClientError> {
-        Ok(self
-            .request(|node| async move { node.chain_parameters().await })
-            .await?
-            .amendment_height)
     }
 
     /// Reads a page of validators.

@@ -11,7 +11,7 @@ use serde::Serialize;
 use synod_api::{HashHex, KeyHashHex};
 use utoipa::ToSchema;
 
-pub use self::commissions::{CommissionChange, CommissionRules};
+pub use self::commissions::{CommissionChange, CommissionRules, KeyOwner};
 pub use self::events::{StakeEventKind, accused, operations_of, tag};
 pub use self::owner::{OwnedStake, OwnedStakeKind, OwnerTotals, StakeRelease};
 

@@ -10,6 +10,8 @@ use crate::state::refusal::Refusal;
 
 const NODE_BEHIND: &str =
     "the node is behind its network and cannot validate the transaction; try again";
+/// Reject codes that clients compare exactly.
+const MISSING_INPUTS: [&str; 2] = ["bad-txns-inputs-missingorspent", "missing-inputs"];
 
 /// Reads a transaction in hex; white space around it is passed over.
 pub(crate) fn parse(body: &[u8]) -> Result<Transaction, Refusal> {
@@ -25,8 +27,17 @@ pub(crate) async fn submit(
     explorer: &Explorer,
     transaction: Transaction,
 ) -> Result<synod_primitives::Txid, Refusal> {
-    let permit = reserve(explorer)?;
-    match explorer.node.submit(transaction.raw().clone()).await {
+    submit_within(explorer, transaction, None).await
+}
+
+/// As [`submit`], with a limit on the fee rate in place of the node's.
+pub(crate) async fn submit_within(
+    explorer: &Explorer,
+    transaction: Transaction,
+    max_fee_sat_kvb: Option<u32>,
+) -> Result<synod_primitives::Txid, Refusal> {
+    let (permit, raw) = (reserve(explorer)?, transaction.raw().clone());
+    match explorer.node.submit(raw, max_fee_sat_kvb).await {
         Ok(txid) => {
             permit.show(vec![transaction]).await;
             Ok(txid)
@@ -77,6 +88,14 @@ pub(crate) fn rpc_error(method: &str, number: i32, message: &str) -> String {
     format!("{method} RPC error {number}: {message}")
 }
 
+/// Follows a reject code with the node's figures, as Core does.
+pub(crate) fn explained(code: &str, detail: Option<&str>) -> String {
+    match detail.filter(|_| !MISSING_INPUTS.contains(&code)) {
+        Some(detail) => format!("{code}, {detail}"),
+        None => code.to_owned(),
+    }
+}
+
 /// Converts the node's error: 400 for a rejection, 503 if it is overloaded or unreachable.
 pub(crate) fn refusal(method: &str, error: &ClientError) -> Refusal {
     match error {
@@ -91,12 +110,12 @@ pub(crate) fn refusal(method: &str, error: &ClientError) -> Refusal {
         }
         ClientError::Problem(problem) if (400..500).contains(&problem.status) => {
             let (number, message) = match problem.code.as_str() {
-                code @ ("bad-txns-inputs-missingorspent" | "missing-inputs") => (-25, code),
+                code if MISSING_INPUTS.contains(&code) => (-25, code.to_owned()),
                 // It is in a block already; these are Core's words.
-                "txn-already-known" => (-27, "Transaction outputs already in utxo set"),
-                code => (-26, code),
+                "txn-already-known" => (-27, "Transaction outputs already in utxo set".to_owned()),
+                code => (-26, explained(code, Some(&problem.detail))),
             };
-            Refusal::bad(rpc_error(method, number, message))
+            Refusal::bad(rpc_error(method, number, &message))
         }
         error => {
             tracing::warn!(%error, "cannot submit a transaction to the node");

@@ -47,7 +47,7 @@ pub(crate) struct PackageTxBody {
     /// Its fees.
     #[serde(skip_serializing_if = "Option::is_none")]
     fees: Option<PackageFees>,
-    /// The reject reason.
+    /// The reject code, followed by the node's figures.
     #[serde(skip_serializing_if = "Option::is_none")]
     error: Option<String>,
 }
@@ -64,15 +64,22 @@ pub(crate) async fn submit(
     explorer: &Explorer,
     texts: &[String],
     transactions: Vec<Transaction>,
+    max_fee_sat_kvb: Option<u32>,
 ) -> Result<PackageResult, Refusal> {
     let permit = broadcast::reserve(explorer)?;
-    let submitted = explorer.node.submit_package(texts).await;
+    let submitted = explorer.node.submit_package(texts, max_fee_sat_kvb).await;
     let result = submitted.map_err(|error| broadcast::refusal("submitpackage", &error))?;
     let results = transactions.into_iter().zip(&result.transactions);
     let accepted =
         results.filter_map(|(transaction, result)| result.accepted.then_some(transaction));
     permit.show(accepted.collect()).await;
     Ok(result)
+}
+
+/// Returns why the node has rejected a transaction of a package.
+pub(crate) fn reject_reason(result: &PackageTransaction) -> Option<String> {
+    let code = result.code.as_deref()?;
+    Some(broadcast::explained(code, result.detail.as_deref()))
 }
 
 /// Reads a JSON array of transactions in hex.
@@ -129,7 +136,7 @@ impl PackageTxBody {
             txid: result.txid.to_string(),
             vsize: result.accepted.then_some(result.vsize),
             fees: fee.map(PackageFees::of),
-            error: result.code.clone(),
+            error: reject_reason(result),
         }
     }
 }

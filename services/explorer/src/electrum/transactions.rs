@@ -25,14 +25,14 @@ impl Session {
         let list: Value = params.required(0, "raw_txs")?;
         let is_verbose = params.optional(1, "verbose")?.unwrap_or(false);
         let (texts, transactions) = package::parse(list.to_string().as_bytes())?;
-        let submitted = package::submit(&self.explorer, &texts, transactions).await?;
+        let submitted = package::submit(&self.explorer, &texts, transactions, None).await?;
         if is_verbose {
             return Ok(json!(PackageBody::of(&submitted)));
         }
         let mut result = json!({ "success": submitted.accepted });
         if !submitted.accepted {
             let errors = submitted.transactions.iter().filter_map(|it| {
-                let error = it.code.as_ref().or(submitted.code.as_ref());
+                let error = package::reject_reason(it).or_else(|| submitted.code.clone());
                 (!it.accepted).then(|| json!({ "txid": it.txid, "error": error }))
             });
             result["errors"] = errors.collect();

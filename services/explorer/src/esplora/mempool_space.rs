@@ -71,6 +71,7 @@ pub(crate) fn routes() -> OpenApiRouter<Explorer> {
 pub(crate) fn wallet_routes() -> OpenApiRouter<Explorer> {
     let routes = OpenApiRouter::new()
         .routes(routes!(backend_info::backend_info))
+        .routes(routes!(fees::precise))
         .routes(routes!(transaction_times::transaction_times));
     revalidated(routes.routes(routes!(cpfp::cpfp)))
 }

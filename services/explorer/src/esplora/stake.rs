@@ -22,6 +22,9 @@ pub(crate) struct StakeDetails {
     /// The first height with the stake amendment; absent if it is not adopted, or while the node is unreachable.
     #[serde(skip_serializing_if = "Option::is_none")]
     amendment_height: Option<u32>,
+    /// Whether validators can declare a commission; absent without stake, or while the node is unreachable.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    shares_rewards: Option<bool>,
 }
 
 /// Get the consensus engine and staking parameters
@@ -47,17 +50,20 @@ pub(crate) async fn stake(State(explorer): State<Explorer>) -> HandlerResult {
         final_height: explorer.follower.final_height(),
         terms: network.stake,
     };
-    let mut amendment_height = None;
+    // A restart of the node can change the height of the amendment.
+    let (mut amendment_height, mut shares_rewards) = (None, None);
     if network.stake.is_some()
-        && let Ok(Ok(height)) =
-            tokio::time::timeout(NODE_TIMEOUT, explorer.node.amendment_height()).await
+        && let Ok(Ok(parameters)) =
+            tokio::time::timeout(NODE_TIMEOUT, explorer.node.parameters()).await
     {
-        amendment_height = height;
+        (amendment_height, shares_rewards) =
+            (parameters.amendment_height, parameters.shares_rewards);
     }
     Reply::json(
         &StakeDetails {
             status,
             amendment_height,
+            shares_rewards,
         },
         CachePolicy::Revalidate,
     )

@@ -1,11 +1,12 @@
 //! `POST /txs/test`.
 
-use axum::extract::State;
+use axum::extract::{Query, State};
 use bytes::Bytes;
 use serde::Serialize;
 use synod_api::node::TestTransaction;
 use utoipa::ToSchema;
 
+use super::broadcast::FeeLimitQuery;
 use super::reply::{CachePolicy, HandlerResult, Reply};
 use crate::actions::broadcast;
 use crate::actions::package::{self, PackageFees};
@@ -33,6 +34,9 @@ pub(crate) struct TestBody {
     /// The reject code, when it is not allowed.
     #[serde(rename = "reject-reason", skip_serializing_if = "Option::is_none")]
     reject_reason: Option<String>,
+    /// The reason in words, with the node's figures.
+    #[serde(rename = "reject-details", skip_serializing_if = "Option::is_none")]
+    reject_details: Option<String>,
 }
 
 /// Test whether transactions would be accepted
@@ -44,17 +48,26 @@ pub(crate) struct TestBody {
     path = "/txs/test",
     operation_id = "testTxs",
     tag = "esplora",
+    params(FeeLimitQuery),
     request_body(content = Vec<String>, description = "1 to 25 transactions in hex.", example = json!([EXAMPLE_TRANSACTION])),
     responses(
         (status = 200, description = "The results, in the order of the transactions.", body = Vec<TestBody>),
         (status = 400, description = "The body or a transaction is malformed.", body = String, content_type = "text/plain"),
     ),
 )]
-pub(crate) async fn test_txs(State(explorer): State<Explorer>, body: Bytes) -> HandlerResult {
+pub(crate) async fn test_txs(
+    State(explorer): State<Explorer>,
+    Query(fee_limit): Query<FeeLimitQuery>,
+    body: Bytes,
+) -> HandlerResult {
+    let max_rate = fee_limit.sat_kvb()?;
     let (_, transactions) = package::parse(&body)?;
     let mut results = Vec::with_capacity(transactions.len());
     for transaction in transactions {
-        let tested = explorer.node.test(transaction.raw().clone()).await;
+        let tested = explorer
+            .node
+            .test_within(transaction.raw().clone(), max_rate)
+            .await;
         let tested = tested.map_err(|error| broadcast::refusal("testmempoolaccept", &error))?;
         results.push(TestBody::of(tested));
     }
@@ -71,6 +84,7 @@ impl TestBody {
             vsize: tested.allowed.then_some(tested.vsize),
             fees: fee.map(PackageFees::of),
             reject_reason: tested.code,
+            reject_details: tested.detail,
         }
     }
 }

@@ -168,6 +168,8 @@ impl Faucet for WalletFaucet {
                 amount_sat: amount,
             }]);
             payment.label = Some("faucet".to_owned());
+            // A payment that the network rejects is made again from other coins.
+            payment.retry = Some(true);
             // Security: a visitor's key must not collide with one that the wallet's owner uses.
             let request_id = key.map(|it| format!("faucet-{}", sha256::Hash::hash(it.as_bytes())));
             self.send(payment, amount, request_id.as_deref()).await

@@ -15,7 +15,7 @@ use synod_api::node::{
 use synod_api::{ClientError, HashHex, KeyHashHex};
 use synod_explorer_index::explore::{ExploreError, StatementTotals};
 use synod_explorer_index::snapshot::Snapshot;
-use synod_explorer_index::stake::{CommissionRules, OwnerTotals, Staker};
+use synod_explorer_index::stake::{CommissionRules, KeyOwner, OwnerTotals, Staker};
 use utoipa::ToSchema;
 
 use self::attendance::Attendance;
@@ -57,6 +57,9 @@ pub(crate) struct ValidatorReport {
     pub(crate) name: Option<String>,
     /// Its state as the node reports it; null if it is not registered.
     pub(crate) current: Option<ValidatorDetails>,
+    /// Whose registrations of its key count; absent if anyone may register it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    key_owner: Option<KeyOwner>,
     /// Its totals.
     pub(crate) history: ValidatorHistory,
     /// Its own share, accrued and not yet paid; absent where each block pays its own, or if the node is unreachable.
@@ -160,6 +163,7 @@ impl History {
             .node
             .accrued_rewards(Staker::Validator(delegate))
             .await;
+        let rules = commission_rules(explorer).await;
         let mut opened = Self::open(explorer).await?;
         let mut page = found.map_err(|_| node_unreachable())?;
         complete(explorer, &mut opened.snapshot, &mut page).await?;
@@ -183,6 +187,7 @@ impl History {
             delegate,
             name: explorer.names.of(&delegate.to_string()).or(registered_name),
             current,
+            key_owner: reader.key_owner(delegate, rules?).await?,
             history,
             accrued_due_height: pool
                 .as_ref()

@@ -529,7 +529,7 @@ async fn a_refused_transaction_is_400_with_the_code() {
         (status, text.as_str()),
         (
             400,
-            "sendrawtransaction RPC error -26: txn-mempool-conflict"
+            "sendrawtransaction RPC error -26: txn-mempool-conflict, the node's figures"
         )
     );
     for (body, expected) in [

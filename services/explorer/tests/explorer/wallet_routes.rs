@@ -31,6 +31,7 @@ async fn the_esplora_listener_has_every_extension_that_wallets_use() {
         "/state",
         "/taproot-coins",
         "/v1/backend-info",
+        "/v1/fees/precise",
         "/v1/rewards/{owner}",
         "/v1/rewards/{owner}/outputs",
         "/v1/stores",

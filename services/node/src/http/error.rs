@@ -38,6 +38,9 @@ pub fn rejected(rejected: &Rejected) -> ApiError {
     let error = ApiError::unprocessable(rejected.code(), rejected.to_string());
     match rejected.script_error() {
         Some(script) => with_script_error(error, script.name()),
+        None if matches!(rejected, Rejected::MaxFeeExceeded { .. }) => error.with_hint(
+            "Check that the transaction has its change output. If the fee is intended, raise `max_fee_sat_kvb`.",
+        ),
         None => error,
     }
 }

@@ -2,6 +2,7 @@
 
 mod admission;
 mod block;
+mod fee_limit;
 mod package;
 mod test_transaction;
 mod transaction;

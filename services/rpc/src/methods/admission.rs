@@ -3,7 +3,7 @@
 use bitcoin::Transaction;
 use serde_json::{Map, Value, json};
 use synod_api::node::MAX_PACKAGE;
-use synod_api::node::admission::{Admission, Admit, Admitted};
+use synod_api::node::admission::{Admission, Admit, Admitted, DEFAULT_FEE_LIMIT, NO_FEE_LIMIT};
 use synod_api::{AmountSat, ClientError, NodeClient};
 
 use super::outputs::is_coin;
@@ -13,23 +13,22 @@ use crate::error::{Code, Found, Result, RpcError};
 use crate::json::Json;
 use crate::render::{encode_transaction, hash_hex, is_unspendable, without_nulls};
 
-/// The default of `maxfeerate` in sat/kvB.
-const DEFAULT_MAX_FEE_RATE: u64 = 10_000_000;
 /// The lowest `maxfeerate` that is refused, in sat/kvB.
 const ABSURD_FEE_RATE: u32 = 100_000_000;
 const MISSING_INPUTS: &str = "bad-txns-inputs-missingorspent";
 /// The package's code when the fault is with one transaction.
 const TRANSACTION_FAILED: &str = "transaction failed";
 
-/// Reads `maxfeerate` in sat/kvB; `None` for no limit.
-fn max_fee_rate(call: &Call) -> Result<Option<u32>> {
+/// Reads `maxfeerate` in sat/kvB, as the node takes it.
+fn max_fee_rate(call: &Call) -> Result<u32> {
     let limit = call.get::<Option<AmountSat>>("maxfeerate")?;
-    let limit = u32::try_from(limit.map_or(DEFAULT_MAX_FEE_RATE, u64::from)).unwrap_or(u32::MAX);
+    let limit =
+        u32::try_from(limit.map_or(DEFAULT_FEE_LIMIT.into(), u64::from)).unwrap_or(u32::MAX);
     if limit >= ABSURD_FEE_RATE {
         let message = "Fee rates larger than or equal to 1BTC/kvB are not accepted";
         return Err(Code::INVALID_PARAMETER.error(message));
     }
-    Ok((limit > 0).then_some(limit))
+    Ok(if limit == 0 { NO_FEE_LIMIT } else { limit })
 }
 
 /// Tests or submits transactions under the call's `maxfeerate`.
@@ -38,7 +37,7 @@ async fn admit(call: &Call, transactions: &[Transaction], dry_run: bool) -> Resu
     let request = Admit {
         transactions: encoded.collect(),
         dry_run,
-        max_fee_sat_kvb: max_fee_rate(call)?,
+        max_fee_sat_kvb: Some(max_fee_rate(call)?),
     };
     let admitted = call.context.node.admit(&request).await;
     admitted.map_err(|error| match error.code() {
@@ -90,7 +89,7 @@ pub(super) async fn sendrawtransaction(call: Call) -> Result<Value> {
     check_burn(&call, &transactions)?;
     let [transaction] = &transactions;
     let (raw, limit) = (encode_transaction(transaction), max_fee_rate(&call)?);
-    let problem = match node.submit_transaction_within(raw, limit).await {
+    let problem = match node.submit_transaction_within(raw, Some(limit)).await {
         Ok(submitted) => return Ok(json!(submitted.txid)),
         Err(ClientError::Problem(problem)) => problem,
         Err(error) => return Err(error.into()),

@@ -244,7 +244,7 @@ impl Wallet {
             // The node decides first, so that a rejected transaction costs no payment.
             match self
                 .node
-                .submit_transaction_unless_orphan(encode_transaction(transaction))
+                .submit_checked_transaction(encode_transaction(transaction))
                 .await
             {
                 Err(error) if error.code() == Some("non-final") => {}

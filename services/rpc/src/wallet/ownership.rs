@@ -167,7 +167,7 @@ impl Wallet {
                 // Release 0.4 stored a payment that waited for its lock time as failed.
                 None | Some(State::Failed) if resubmits => {
                     let raw = encode_transaction(&transaction);
-                    if let Err(error) = self.node.submit_transaction_unless_orphan(raw).await {
+                    if let Err(error) = self.node.submit_checked_transaction(raw).await {
                         tracing::debug!(%error, "a wallet's transaction was not accepted again");
                     }
                 }

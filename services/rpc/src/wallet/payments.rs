@@ -179,7 +179,7 @@ impl Wallet {
         self.report_funded(transaction).await;
         match self
             .node
-            .submit_transaction_unless_orphan(encode_transaction(transaction))
+            .submit_checked_transaction(encode_transaction(transaction))
             .await
         {
             Ok(_) => Ok(()),

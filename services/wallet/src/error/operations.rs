@@ -37,12 +37,14 @@ pub fn of_staking(error: StakingError) -> ApiError {
         ),
         E::UnprovenName(_) => plain().with("field", "delegate"),
         E::Malformed(e) => plain().with("field", stake_field(e)),
+        E::NoCommission => plain().with("field", "commission_percent"),
+        E::NoProof | E::WrongProof => plain().with("field", "proof"),
         E::Amount { .. } => plain().with("field", "amount_sat"),
         E::NoStake => StakeProblem::NoStake
             .error(detail)
             .with_hint("Use a network with stake: `synod up --engine pos` or `--engine dpos`."),
-        E::Locked(..) => StakeProblem::Locked.error(detail).with_hint(STATUS),
-        E::NothingFree => StakeProblem::NothingFree.error(detail).with_hint(STATUS),
+        E::Locked(..) | E::Unmovable(..) => StakeProblem::Locked.error(detail).with_hint(STATUS),
+        E::NothingFree(_) => StakeProblem::NothingFree.error(detail).with_hint(STATUS),
         E::NotBonded(_)
         | E::UnknownOutput(_)
         | E::NoRegistration

@@ -100,5 +100,10 @@ pub(crate) fn of_hot_without_blocks(error: HotError) -> ApiError {
 }
 
 fn is_chain_too_long(error: &HotError) -> bool {
-    matches!(error, HotError::Explorer(ExplorerError::Rejected(reason)) if reason.contains("too-long-mempool-chain"))
+    match error {
+        HotError::Explorer(ExplorerError::Rejected(reason)) => {
+            reason.contains("too-long-mempool-chain")
+        }
+        error => matches!(error, HotError::Build(BuildError::ChainTooLong)),
+    }
 }

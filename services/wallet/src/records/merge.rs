@@ -125,7 +125,9 @@ impl Group {
             turn.unwrap_or(MAX_MERGED_BYTES),
         );
         self.request.fee_rate = fee_rate.ok()?;
-        let mut writing = Writing::new(wallet.hot(), explorer, self.request.clone()).ok()?;
+        let mut writing = Writing::new(wallet.hot(), explorer, self.request.clone())
+            .await
+            .ok()?;
         let paid = match writing
             .try_send(keys.as_ref(), || sleep_until(deadline))
             .await

@@ -200,7 +200,7 @@ async fn confirm(
     transaction: &Transaction,
 ) -> Result<(), Failure> {
     let node = network.services.first_node()?;
-    let sent = node.submit_transaction(serialize(transaction)).await;
+    let sent = node.forward_transaction(serialize(transaction)).await;
     let sent = sent.map_err(|error| Failure::of_request("cannot fund the load test", &error))?;
     // Each block holds only some of the pending transactions.
     while network.services.endpoints.miner.is_some() {

@@ -123,7 +123,7 @@ async fn send(
         *number += all;
         let (payment, next) = payer.pay(*coin);
         let asked = Instant::now();
-        let code = match node.submit_transaction(payment).await {
+        let code = match node.forward_transaction(payment).await {
             Ok(_) => {
                 tally.waits.push(asked.elapsed().as_secs_f32() * 1000.0);
                 *coin = next;

@@ -79,7 +79,7 @@ pub(crate) async fn run(
         report.dropped = std::mem::take(&mut reorg.unconfirmed);
         report.reorg = Some(reorg);
     } else {
-        let sent = node.submit_transaction(transaction.raw().clone()).await;
+        let sent = node.forward_transaction(transaction.raw().clone()).await;
         sent.map_err(failed)?;
         let everywhere = Condition::Transaction {
             txid: replaced_by,

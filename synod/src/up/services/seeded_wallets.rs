@@ -179,13 +179,16 @@ async fn pay(
         "synod/up/funds",
         &[&serde_json::to_vec(payment)?],
     ));
+    // The next start has the same key, so a rejection must not end it.
+    let mut payment = payment.clone();
+    payment.retry = Some(true);
     let amounts = payment.recipients.iter().map(|it| it.amount_sat.to_sat());
     let total_sat = amounts.fold(0, u64::saturating_add);
     let faucet = services.wallets.find(FAUCET_WALLET).await?;
     let node = NodeClient::new(&services.nodes[0].url)?;
     loop {
         match client
-            .send_payment(FAUCET_WALLET, payment, Some(&key))
+            .send_payment(FAUCET_WALLET, &payment, Some(&key))
             .await
         {
             Err(error)

@@ -49,7 +49,7 @@ class Hints:
             getattr(self, remedy)(spend)
 
     def outgrow_chain(self):
-        """Gets a payment rejected. The read of its withdrawal closes the key, whatever its `retry` is."""
+        """Gets a payment refused before it is signed, which leaves its key free."""
         return self.application.fill_chain() and self.follow_hints()
 
     def wait_for_block(self, spend):

@@ -77,7 +77,7 @@ pub(crate) async fn run(hot: &HotSession, args: &ConsolidateArgs) -> Result<Outp
         high_fee: args.allow_high_fee,
         ..Overrides::default()
     };
-    let mut run = ConsolidationRun::plan(&wallet, &wanted, overrides)
+    let mut run = ConsolidationRun::plan(&wallet, hot.network(), &wanted, overrides)
         .await
         .map_err(failure)?;
     if args.dry_run || run.remaining().is_empty() {

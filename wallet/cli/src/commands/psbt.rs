@@ -40,6 +40,9 @@ pub(crate) struct DraftArgs {
     /// Idempotency key: it pays these recipients once, by a PSBT or by `send`
     #[arg(long, value_name = "ID")]
     request_id: Option<String>,
+    /// Let the request id pay after its PSBT was abandoned or has expired
+    #[arg(long, requires = "request_id")]
+    retry: bool,
     #[command(flatten)]
     output: OutputArgs,
 }
@@ -82,11 +85,15 @@ pub(crate) async fn run(hot: &HotSession, command: PsbtCommand) -> Result<Output
     };
     let wallet = hot.fresh_wallet().await?;
     let payees = args.payment.read_payees(hot).await?;
-    let order = args
+    let mut order = args
         .payment
         .order(hot, &wallet, args.request_id.clone(), payees)
         .await?;
-    let (preview, payment) = wallet.draft_order(&order).await.map_err(failure)?;
+    order.request.is_single = !args.retry;
+    let (preview, payment) = wallet
+        .draft_order(hot.network(), &order)
+        .await
+        .map_err(failure)?;
     wallet.label_recipients(payment.txid, &order.payees).await;
     let output = draft_output(hot, &preview.review, &payment, &args.output);
     release_on_failure(hot, payment.id, output).await

@@ -21,6 +21,7 @@ use synod_wallet_core::{
     wallet::{BuildError, CoinView, Funding, MAX_NAMED_COINS, Recipient},
 };
 use synod_wallet_hot::{
+    explorer::Explorer,
     holdings::Holdings,
     hot::{HeldCoin, HotError, HotWallet, Labels, Order},
     request::ParsedPayment,
@@ -73,6 +74,7 @@ struct Left {
 struct Move<'a> {
     old: &'a HotWallet,
     new: &'a HotWallet,
+    explorer: Option<&'a Explorer>,
     fee_rate: FeeRate,
     reviews: Vec<Review>,
     /// The numbers of the drafts.
@@ -107,6 +109,7 @@ pub(crate) async fn run(hot: &HotSession, args: &RetireArgs) -> Result<Output, F
         old: &old,
         new: &new,
         fee_rate,
+        explorer: hot.network(),
         reviews: Vec::new(),
         payments: Vec::new(),
         left: holdings(hot, &old).await?,
@@ -305,7 +308,11 @@ impl Move<'_> {
             .new
             .descriptors()
             .address_at(KeychainKind::External, 0)?;
-        let refusals = match self.old.preview_order(&self.order(stand_in, coins)).await {
+        let refusals = match self
+            .old
+            .preview_order(self.explorer, &self.order(stand_in, coins))
+            .await
+        {
             Ok(preview) => preview.review.refusals(Overrides::default()),
             Err(error) => return Ok(Err(error)),
         };
@@ -318,7 +325,7 @@ impl Move<'_> {
             .await
             .map_err(failure)?;
         let order = self.order(parse_address(&issued.address)?, coins);
-        let drafted = self.old.draft_order(&order).await;
+        let drafted = self.old.draft_order(self.explorer, &order).await;
         Ok(drafted.map(|(preview, payment)| {
             self.reviews.push(preview.review);
             self.payments.push(payment.id);

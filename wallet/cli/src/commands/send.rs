@@ -99,8 +99,11 @@ pub(crate) struct SendArgs {
     /// Idempotency key: a request that is repeated with the same id is paid once
     #[arg(long, value_name = "ID")]
     request_id: Option<String>,
-    /// Never pay this request id after a rejected or abandoned attempt
+    /// Let the request id pay after a rejected or abandoned attempt, until its withdrawal is reported as cancelled
     #[arg(long, requires = "request_id")]
+    retry: bool,
+    /// The default; accepted for scripts that name it
+    #[arg(long, hide = true, requires = "request_id", conflicts_with = "retry")]
     no_retry: bool,
     /// Repeat a request that a restore has lost: an unexplained spend with these recipients is its payment
     #[arg(long, requires = "request_id", conflicts_with = "dry_run")]
@@ -260,7 +263,7 @@ pub(crate) async fn send(hot: &HotSession, args: &SendArgs) -> Result<Output, Fa
         .payment
         .order(hot, &wallet, args.request_id.clone(), payees)
         .await?;
-    order.request.is_single = args.no_retry;
+    order.request.is_single = !args.retry;
     if args.restored {
         order.intent = Intent::Repetition;
     }

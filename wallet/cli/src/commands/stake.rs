@@ -85,7 +85,7 @@ pub(crate) struct TransactionArgs {
     /// Fee rate in sat/vB, including unconfirmed ancestors [default: the explorer's estimate for six blocks]
     #[arg(long, value_name = "SAT_PER_VB")]
     fee_rate: Option<String>,
-    /// Proceed even if the key is unknown, slashed, another wallet's, or the last validator
+    /// Proceed even if the key is unknown, slashed, or the last validator
     #[arg(long)]
     allow_any_validator: bool,
     #[command(flatten)]

@@ -75,7 +75,10 @@ impl Submission<'_> {
             let (paid, notes) = self.pay_after(prepare).await.map_err(suggest_psbt)?;
             return Ok(payment_output(&paid)?.warn_all(notes));
         }
-        let drafted = self.wallet.draft_order(self.order).await;
+        let drafted = self
+            .wallet
+            .draft_order(self.hot.network(), self.order)
+            .await;
         let (preview, payment) = drafted.map_err(failure)?;
         let output = prepare(&preview.review)
             .and_then(|()| draft_output(self.hot, &preview.review, &payment, &args.output));
@@ -87,7 +90,7 @@ impl Submission<'_> {
     pub(crate) async fn preview(&self) -> Result<Output, Failure> {
         let preview = self
             .wallet
-            .preview_order(self.order)
+            .preview_order(self.hot.network(), self.order)
             .await
             .map_err(failure)?;
         let output = Output::new(&preview.review, render(&self.hot.session, &preview.review));

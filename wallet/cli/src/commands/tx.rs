@@ -15,7 +15,7 @@ use synod_wallet_core::{
     psbt::{self, PsbtError},
 };
 use synod_wallet_hot::{
-    explorer::ExplorerError,
+    explorer::{ExplorerError, Fee},
     hot::{HotError, HotWallet, PageRange, PaymentFilter},
     store::{MAX_PAYMENTS_LISTED, Store},
 };
@@ -58,6 +58,24 @@ pub(crate) struct BroadcastArgs {
     /// Allow paying a contract whose timed branch is already open, or opens much sooner than it seems to
     #[arg(long)]
     allow_weak_timelock: bool,
+    /// Allow a fee above 10,000 sat/vB in a transaction that no wallet here has created
+    #[arg(long)]
+    allow_high_fee: bool,
+}
+
+impl BroadcastArgs {
+    /// Returns whether a transaction's fee is allowed by the option, or was reviewed by the wallet that created its PSBT.
+    async fn fee(&self, wallets: &[HotWallet], transaction: &Transaction) -> Fee {
+        let mut is_checked = self.allow_high_fee;
+        for wallet in wallets {
+            is_checked = is_checked || wallet.has_reviewed(transaction).await;
+        }
+        if is_checked {
+            Fee::Checked
+        } else {
+            Fee::Unchecked
+        }
+    }
 }
 
 /// Options of `tx status`.
@@ -242,17 +260,21 @@ async fn broadcast(hot: &HotSession, args: &BroadcastArgs) -> Result<Output, Fai
     let (home, public) = (&hot.session.home, hot.session.public_wallet().ok());
     let name = public.as_ref().map(|it| it.name.as_str());
     let has_database = name.is_some_and(|it| Store::path(home.dir(), it).exists());
+    let mut fees = Vec::new();
+    for transaction in &transactions {
+        fees.push(args.fee(&opened, transaction).await);
+    }
     let mut wallet = opened.into_iter().find(|it| Some(it.name()) == name);
     for transaction in &transactions {
         let guard = super::contract::publication(hot);
         guard.release(transaction).await.map_err(failure)?;
     }
     let (mut txids, mut failures) = (Vec::new(), Vec::new());
-    for transaction in &transactions {
+    for (transaction, fee) in transactions.iter().zip(fees) {
         // A batch can be repeated after some of it has confirmed.
         let sent = match transactions.len() {
-            1 => hot.explorer.broadcast(transaction).await,
-            _ => hot.explorer.deliver(transaction, pending()).await,
+            1 => hot.explorer.broadcast(transaction, fee).await,
+            _ => hot.explorer.deliver(transaction, fee, pending()).await,
         };
         if let Err(error) = sent {
             failures.push(broadcast_failure(hot, transaction.compute_txid(), &error).await);

@@ -20,7 +20,7 @@ impl IntoFailure for StakingError {
             Self::Wallet(e) => failure(e),
             Self::Descriptor(e) => e.into(),
             Self::NoStake => plain.hint("`synod up --engine pos --data DIR --ports auto` starts a network with stake"),
-            Self::NothingFree => plain.hint("`synod-wallet stake status` shows when unbonding ends"),
+            Self::NothingFree(_) => plain.hint("`synod-wallet stake status` shows when unbonding ends"),
             Self::NotBonded(_) | Self::UnknownOutput(_) | Self::NoRegistration | Self::SeveralRegistrations => plain.hint("`synod-wallet stake status` lists the stake"),
             Self::EarlyUnbonding(_, safe) => plain.hint(format!("wait until block {safe}")),
             Self::SlashedValidator(_) | Self::UnknownValidator(_) | Self::OwnedValidator(_) | Self::LastValidator => plain.hint(

@@ -505,7 +505,8 @@ async fn only_superseded_events_expire() {
 async fn a_rejected_request_is_retried_only_until_its_withdrawal_is_reported_as_cancelled() {
     let mut reader = Reader::start().await;
     let client = reader.running.client();
-    let (retried, refunded) = (payment(300_000), payment(200_000));
+    let (mut retried, mut refunded) = (payment(300_000), payment(200_000));
+    (retried.retry, refunded.retry) = (Some(true), Some(true));
     reader.running.mock.chain().rejects = Some("min relay fee not met");
     assert_eq!(
         code(client.send_payment("faucet", &retried, Some("order")).await).0,

@@ -412,7 +412,10 @@ async fn an_externally_signed_replacement_marks_the_original_payment_replaced() 
             "it waits for its signatures"
         );
         let replacement = signed(&review);
-        test.explorer.broadcast(&replacement).await.expect("taken");
+        test.explorer
+            .broadcast(&replacement, synod_wallet_hot::explorer::Fee::Unchecked)
+            .await
+            .expect("taken");
         test.sync().await;
         assert_eq!(
             test.states().await,

@@ -594,7 +594,10 @@ fn serve(mut stream: TcpStream, chain: &Mutex<Chain>) {
         let mut chain = chain
             .lock()
             .expect("no test panics while it holds the chain");
-        let hangs = chain.hangs.clone().filter(|_| path == "/tx");
+        let hangs = chain
+            .hangs
+            .clone()
+            .filter(|_| path.split('?').next() == Some("/tx"));
         if let Some((_, true)) = hangs {
             chain.respond(method, path, &String::from_utf8_lossy(&body));
         }
@@ -619,7 +622,8 @@ fn serve(mut stream: TcpStream, chain: &Mutex<Chain>) {
         let mut chain = chain
             .lock()
             .expect("no test panics while it holds the chain");
-        if path == "/tx" && std::mem::take(&mut chain.drops_next_broadcast) {
+        if path.split('?').next() == Some("/tx") && std::mem::take(&mut chain.drops_next_broadcast)
+        {
             return;
         }
         let answer = chain.respond(method, path, &String::from_utf8_lossy(&body));

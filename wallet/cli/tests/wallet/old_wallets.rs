@@ -131,7 +131,7 @@ async fn a_joint_payment_is_bumped_if_the_wallet_has_the_parents_of_its_inputs()
             overrides: Overrides::default(),
         };
         let order = wallet.amendment(Some(&test.explorer), &wanted).await;
-        let built = wallet.preview_order(&order.unwrap()).await;
+        let built = wallet.preview_order(None, &order.unwrap()).await;
         if has_parent {
             let psbt = built.unwrap().review.psbt().clone();
             let mut inputs = psbt.unsigned_tx.input.iter();

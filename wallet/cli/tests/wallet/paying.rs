@@ -172,7 +172,7 @@ fn a_psbt_too_large_for_signers_is_refused_and_reserves_no_coins() {
 fn a_rejection_is_explained_and_its_retry_conflicts_with_the_rejected_transaction() {
     let program = HotProgram::funded(&[900_000]);
     let coin = text(&program.ok(&["utxo", "list"])[0]["outpoint"]);
-    let send = ["send", "--request-id", "order", "--to", &to(50_000)];
+    let send = ["send", "--retry", "--request-id=order", "--to", &to(50_000)];
     program.mock.chain().rejects = Some("too-long-mempool-chain");
     let (exit, message) = error(&program, &send);
     assert!(
@@ -194,13 +194,20 @@ fn a_rejection_is_explained_and_its_retry_conflicts_with_the_rejected_transactio
 }
 
 #[test]
-fn a_request_whose_payment_was_dropped_is_paid_by_its_retry() {
+fn a_request_whose_payment_was_dropped_is_paid_again_only_with_retry() {
     let program = HotProgram::funded(&[900_000]);
     program.ok(&["sync"]);
-    let send = ["send", "--request-id", "order", "--to", &to(50_000)];
-    let (exit, stored) = program.run(program.command(&[&send[..], &["--offline"]].concat()));
-    assert_eq!(exit, 11);
-    program.ok(&["tx", "drop", &text(&stored["data"]["txid"])]);
+    let to = to(50_000);
+    let drop_offline = |send: &[&str]| {
+        let (exit, stored) = program.run(program.command(&[send, &["--offline"]].concat()));
+        assert_eq!(exit, 11);
+        program.ok(&["tx", "drop", &text(&stored["data"]["txid"])]);
+    };
+    let once = ["send", "--request-id=once", "--to", &to];
+    drop_offline(&once);
+    assert_eq!(program.fails(&once, 5), "payment-failed");
+    let send = ["send", "--retry", "--request-id=order", "--to", &to];
+    drop_offline(&send);
     let paid = txid(&program.ok(&send));
     assert_eq!(program.mock.chain().posted, [paid]);
 }

@@ -36,7 +36,7 @@ async fn retries_and_bumped_deposits_keep_their_id_and_are_found_by_filters() {
     let (client, mock) = (running.client(), &running.mock);
     let pay = async |rate| {
         let mut request = payment(50_000);
-        request.fee_rate_sat_vb = rate;
+        (request.fee_rate_sat_vb, request.retry) = (rate, Some(true));
         client.send_payment("faucet", &request, Some("order")).await
     };
     let list = async |query: &[(&str, &str)]| -> Vec<(HashHex, HashHex)> {

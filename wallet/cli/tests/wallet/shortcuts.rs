@@ -28,7 +28,9 @@ pub(crate) struct TestPayment {
 impl TestPayment {
     fn order(&self) -> Order {
         let it = self.clone();
-        let parsed = ParsedPayment::new(it.request_id, it.recipients, it.funding, None);
+        let mut parsed = ParsedPayment::new(it.request_id, it.recipients, it.funding, None);
+        // As with `--retry`.
+        parsed.request.is_single = false;
         Order::of_payment(parsed, it.fee_rate, it.overrides)
     }
 }
@@ -84,11 +86,11 @@ impl Shortcuts for HotWallet {
     }
 
     async fn preview(&self, payment: &TestPayment) -> Result<Preview, HotError> {
-        self.preview_order(&payment.order()).await
+        self.preview_order(None, &payment.order()).await
     }
 
     async fn draft(&self, payment: &TestPayment) -> Result<(Review, PaymentRow), HotError> {
-        let (preview, row) = self.draft_order(&payment.order()).await?;
+        let (preview, row) = self.draft_order(None, &payment.order()).await?;
         Ok((preview.review, row))
     }
 
@@ -122,7 +124,7 @@ impl Shortcuts for HotWallet {
         explorer: Option<&Explorer>,
         request: &AmendRequest,
     ) -> Result<Preview, HotError> {
-        self.preview_order(&self.amendment(explorer, request).await?)
+        self.preview_order(None, &self.amendment(explorer, request).await?)
             .await
     }
 
@@ -132,7 +134,7 @@ impl Shortcuts for HotWallet {
         request: &AmendRequest,
     ) -> Result<(Review, PaymentRow), HotError> {
         let (preview, payment) = self
-            .draft_order(&self.amendment(explorer, request).await?)
+            .draft_order(None, &self.amendment(explorer, request).await?)
             .await?;
         Ok((preview.review, payment))
     }
@@ -143,7 +145,7 @@ impl Shortcuts for HotWallet {
         overrides: Overrides,
     ) -> Result<(Review, PaymentRow), HotError> {
         let (preview, payment) = self
-            .draft_order(&Order::of_stake(plan.clone(), overrides))
+            .draft_order(None, &Order::of_stake(plan.clone(), overrides))
             .await?;
         Ok((preview.review, payment))
     }

@@ -129,7 +129,7 @@ fn a_renewal_keeps_the_commission_unless_it_is_changed() {
 fn a_bond_for_the_key_of_another_wallet_is_refused() {
     let program = staking_wallet();
     list_key(&program, "active");
-    program.mock.chain().validators[0]["bond_sat"] = json!(2_000_000);
+    program.mock.chain().validators[0]["owner"] = json!("cd".repeat(20));
     let second = [
         "stake",
         "bond",
@@ -146,7 +146,10 @@ fn a_bond_for_the_key_of_another_wallet_is_refused() {
         program.fails(&[&second[..], &["--proof", &other_key]].concat(), 2),
         "stake-proof"
     );
-    bond(&program, &["--allow-any-validator"]);
+    let forced = [&second[..], &["--allow-any-validator"]].concat();
+    assert_eq!(program.fails(&forced, 5), "validator-owned");
+    let own = program.ok(&["stake", "status"])["owner"].clone();
+    program.mock.chain().validators[0]["owner"] = own;
     program.ok(&second);
 }
 

@@ -1,14 +1,21 @@
 //! The registration output of a bond: the anchor of the validator's hash chain, and a candidate's name.
 
-use bdk_wallet::bitcoin::{Script, ScriptBuf, TxOut, hex::FromHex};
+use bdk_wallet::bitcoin::{
+    Script, ScriptBuf, TxOut, XOnlyPublicKey,
+    hashes::{Hash as _, sha256},
+    hex::FromHex,
+    secp256k1::{Message, Secp256k1, schnorr::Signature},
+};
 
-use super::{Delegate, PROOF_INDEX, StakeError, data_script};
+use super::{Delegate, PROOF_INDEX, StakeError, StakeOwner, data_script};
 
 const OP_RETURN: u8 = 0x6a;
 const ANCHOR_TAG: [u8; 4] = *b"SYNA";
 const CANDIDACY_TAG: [u8; 4] = *b"SYNR";
 const COMMISSION_TAG: [u8; 3] = *b"SYC";
 const PROOF_TAG: [u8; 4] = *b"SYNP";
+/// The tag of the hash that a proof signs (BIP340).
+const PROOF_HASH_TAG: &[u8] = b"synod/owner/1";
 const FIXED_BYTES: usize = 4 + 20 + 32;
 
 /// The longest name of a candidate, so that all of it is one direct push.
@@ -59,7 +66,7 @@ impl Registration {
         })
     }
 
-    /// Adds the proof that the sealing key accepts the bond's owner. Nodes verify its signature.
+    /// Adds the proof that the sealing key accepts the bond's owner. [`Self::proves`] verifies its signature.
     ///
     /// # Errors
     /// When it is not 192 hex digits that begin with this key.
@@ -75,6 +82,19 @@ impl Registration {
             proof: Some(proof),
             ..self
         })
+    }
+
+    /// Returns whether it has a proof that names this owner on this chain.
+    pub fn proves(&self, owner: &StakeOwner, chain_id: &[u8; 32]) -> bool {
+        let tag = sha256::Hash::hash(PROOF_HASH_TAG).to_byte_array();
+        let digest = sha256::Hash::hash(&[&tag[..], &tag, chain_id, &owner.hash()].concat());
+        let message = Message::from_digest(digest.to_byte_array());
+        let verify = |proof: [u8; 96]| {
+            let key = XOnlyPublicKey::from_slice(&proof[..32])?;
+            let signature = Signature::from_slice(&proof[32..])?;
+            Secp256k1::verification_only().verify_schnorr(&signature, &message, &key)
+        };
+        self.proof.is_some_and(|proof| verify(proof).is_ok())
     }
 
     /// Reads the registration of a transaction, with its proof.

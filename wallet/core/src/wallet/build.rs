@@ -122,6 +122,29 @@ pub enum BuildError {
         /// The network's limit.
         max_data_bytes: usize,
     },
+    /// Nodes would not relay the output with a record or a timestamp.
+    #[error(
+        "the data needs {bytes} bytes, and this network relays at most {max_data_bytes} (max_data_bytes)"
+    )]
+    DataTooLarge {
+        /// The length of its script.
+        bytes: usize,
+        /// The network's limit.
+        max_data_bytes: usize,
+    },
+    /// Nodes would refuse the transaction until the next block.
+    #[error(
+        "nodes would refuse the transaction (too-long-mempool-chain), so it was not signed; it depends on too many unconfirmed \
+         transactions: wait for the next block; payouts (`synod-wallet payout`, POST /v1/wallets/{{name}}/payouts) pay many \
+         recipients per transaction"
+    )]
+    ChainTooLong,
+    /// The fee is below what nodes relay. This rate suffices, in sat/kvB.
+    #[error(
+        "the fee rate is below the network's minimum, so nothing was signed; give a fee rate of {} or more",
+        format_rate(*.0)
+    )]
+    FeeBelowMinimum(u64),
     /// The transaction is not the wallet's, or unknown.
     #[error("transaction {0} is not known to this wallet")]
     UnknownTransaction(Txid),
@@ -266,7 +289,10 @@ impl BuildError {
             }
             Self::NothingToSpend => "nothing-to-spend",
             Self::Unconfirmed { cause, .. } | Self::Immature { cause, .. } => cause.code(),
-            Self::TooLarge { .. } | Self::PsbtTooLarge { .. } => "tx-too-large",
+            Self::TooLarge { .. } | Self::PsbtTooLarge { .. } | Self::DataTooLarge { .. } => {
+                "tx-too-large"
+            }
+            Self::ChainTooLong => "chain-too-long",
             Self::Dust(_) => "dust",
             Self::DustChange { .. } => "dust-change",
             Self::Recipients => "recipients",
@@ -275,7 +301,7 @@ impl BuildError {
             Self::UnknownTransaction(_) | Self::Replaced(..) => "tx-unknown",
             Self::Confirmed(_) => "tx-confirmed",
             Self::NotReplaceable(_) => "tx-not-replaceable",
-            Self::FeeTooLow(_) | Self::FeeNeeded(_) => "fee-too-low",
+            Self::FeeTooLow(_) | Self::FeeNeeded(_) | Self::FeeBelowMinimum(_) => "fee-too-low",
             Self::LaterPayments { .. } => "later-payments",
             Self::NamedCoins => "named-coins",
             Self::UnknownCoin(_) => "coin-unknown",
@@ -319,6 +345,9 @@ impl BuildError {
             | Self::NotReplaceable(_)
             | Self::FeeTooLow(_)
             | Self::FeeNeeded(_)
+            | Self::FeeBelowMinimum(_)
+            | Self::DataTooLarge { .. }
+            | Self::ChainTooLong
             | Self::LaterPayments { .. }
             | Self::HeldCoin(_)
             | Self::ImmatureCoin { .. }

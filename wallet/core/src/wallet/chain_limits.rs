@@ -12,6 +12,8 @@ use super::{
 
 /// The most virtual bytes of a transaction with its unconfirmed ancestors, or with its descendants.
 const MAX_CHAIN_VB: u64 = 101_000;
+/// The most virtual bytes of a child that may exceed the limits on descendants.
+const MAX_EXTRA_CHILD_VB: u64 = 10_000;
 
 /// A number of transactions and their size.
 #[derive(Debug, Clone, Copy, Default)]
@@ -29,7 +31,8 @@ impl ChainSize {
         size_vb: 5000,
     };
 
-    fn include(&mut self, size_vb: u64) {
+    /// Adds a transaction of this size.
+    pub fn include(&mut self, size_vb: u64) {
         self.count += 1;
         self.size_vb = self.size_vb.saturating_add(size_vb);
     }
@@ -37,6 +40,14 @@ impl ChainSize {
     /// Returns whether nodes accept a chain of this size with more transactions.
     pub fn admits(self, added: Self) -> bool {
         self.spare_vb(added).is_some()
+    }
+
+    /// Returns whether nodes accept a child of this chain's first transaction that has no other unconfirmed ancestor. Such a
+    /// child may exceed the limits once (Bitcoin Core's CPFP carve-out).
+    pub fn admits_extra_child(self, child_vb: u64) -> bool {
+        child_vb <= MAX_EXTRA_CHILD_VB
+            && self.count <= MAX_CHAIN
+            && self.size_vb + child_vb <= MAX_CHAIN_VB + MAX_EXTRA_CHILD_VB
     }
 
     /// Returns the virtual bytes that are still free in such a chain; `None` if nodes refuse it.
@@ -110,6 +121,12 @@ impl Wallet {
     pub fn fits_chains(&self, transaction: &Transaction, size_vb: u64) -> bool {
         ChainLimits::new(&self.ancestry())
             .admit(parents(transaction), ChainSize { count: 1, size_vb })
+    }
+
+    /// Returns the unconfirmed transactions that one spends from.
+    pub fn unconfirmed_parents(&self, transaction: &Transaction) -> BTreeSet<Txid> {
+        let parents = parents(transaction);
+        parents.filter(|txid| self.is_unconfirmed(*txid)).collect()
     }
 
     /// As [`Self::extended_chains`]; none unless confirmed coins cover the transaction's recipients.

@@ -14,7 +14,7 @@ use synod_wallet_core::{
 
 use super::{ContractSpender, SpendError, publication::is_unconfirmed_dust};
 use crate::{
-    explorer::{Explorer, ExplorerError},
+    explorer::{Explorer, ExplorerError, Fee},
     hot::HotWallet,
     request::Request,
 };
@@ -56,6 +56,7 @@ impl ContractSpender<'_, '_> {
         (destination, fee_rate): (&Destination, FeeRate),
         (wallet, explorer): (&HotWallet, &Explorer),
     ) -> Result<UnsignedSpend, SpendError> {
+        wallet.check_fee_rate(Some(explorer), fee_rate).await?;
         let mut coins = self.state.next_inputs(branch);
         let mut skipped = Vec::from_iter(coins.iter().map(ContractCoin::outpoint));
         let mut shown = self.secrets.iter().filter(|it| branch.takes(it));
@@ -226,7 +227,9 @@ pub async fn send(
         _ => pending(txid, error),
     };
     if has_secrets {
-        let sent = explorer.deliver(transaction, &mut deadline).await;
+        let sent = explorer
+            .deliver(transaction, Fee::Checked, &mut deadline)
+            .await;
         sent.map_err(|error| explain(error, SpendError::MaybeSent))?;
     }
     let paid = wallet

@@ -8,13 +8,16 @@ use synod_api::{
     HashHex, Problem,
     proof::PaymentProof,
     records::{
-        MAX_WAIT_MS, Record, RecordQuery, RecordState, RecordStorePage, RecordWrite, WriteQuery,
+        Consistency, MAX_WAIT_MS, Record, RecordQuery, RecordState, RecordStorePage, RecordWrite,
+        WriteQuery,
     },
 };
 use synod_records::{LimitError, check_name};
 use synod_wallet_core::{ErrorKind, bitcoin::Txid};
 
-use super::{Explorer, ExplorerError, batch_sync::escape, http::Response, pool::Base};
+use super::{
+    Explorer, ExplorerError, batch_sync::escape, http::Response, identity::BACKEND_INFO, pool::Base,
+};
 
 /// Why a read of records, proofs or search results failed.
 #[derive(Debug, thiserror::Error)]
@@ -120,6 +123,22 @@ impl Explorer {
         };
         let path = format!("writes/{version}");
         decode(&self.get_native(&path, json!(query)).await?)
+    }
+
+    /// Returns the state in which a write is seen by a read without options. If that is unknown, only a block makes sure.
+    pub(crate) async fn visible_state(&self) -> RecordState {
+        #[derive(serde::Deserialize)]
+        struct Defaults {
+            record_consistency: Option<Consistency>,
+        }
+        let response = self.http.get(BACKEND_INFO).await;
+        match response
+            .and_then(|it| it.json::<Defaults>())
+            .map(|it| it.record_consistency)
+        {
+            Ok(None | Some(Consistency::Latest)) => RecordState::Pending,
+            _ => RecordState::Confirmed,
+        }
     }
 
     /// Returns the `wait_ms` of a long poll that ends well before the request's timeout.

@@ -16,7 +16,7 @@ const MAX_SPENDER_LOOKUPS: usize = 25;
 const TXIDS_PER_QUERY: usize = 50;
 
 /// The reject reasons of nodes, each with what to do about it.
-const ADVICE: [(&[&str], &str); 14] = [
+const ADVICE: [(&[&str], &str); 15] = [
     (
         &["mandatory-script-verify-flag-failed"],
         "an input does not unlock its coin, usually because its signature does not match: the transaction was changed after signing, or was signed with another key",
@@ -40,6 +40,10 @@ const ADVICE: [(&[&str], &str); 14] = [
     (
         &["too-long-mempool-chain"],
         "it depends on too many unconfirmed transactions: wait for the next block; payouts (`synod-wallet payout`, POST /v1/wallets/{name}/payouts) pay many recipients per transaction",
+    ),
+    (
+        &["max-fee-exceeded"],
+        "check that it has its change output; if the fee is intended, `synod-wallet tx broadcast --allow-high-fee` sends it",
     ),
     (
         &["min relay fee not met"],
@@ -74,6 +78,15 @@ const ADVICE: [(&[&str], &str); 14] = [
         "it exceeds the size that nodes relay: split it",
     ),
 ];
+
+/// Whether the network's limit on the fee rate applies to a broadcast.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Fee {
+    /// The wallet has reviewed the fee, or the user has allowed it, so no limit applies.
+    Checked,
+    /// The network refuses an excessive fee.
+    Unchecked,
+}
 
 /// Returns what follows a reject reason in a message; nothing for an unknown one.
 pub(super) fn advice(reason: &str) -> String {
@@ -146,6 +159,35 @@ impl Explorer {
         Some((ChainSize { count, size_vb }, sum("fee")?.into()))
     }
 
+    /// Returns an unconfirmed transaction and its ancestors, each with its virtual bytes; `None` if the explorer does not say.
+    pub(crate) async fn with_ancestors(&self, txid: Txid) -> Option<Vec<(Txid, u64)>> {
+        #[derive(serde::Deserialize)]
+        struct Relative {
+            txid: Txid,
+            weight: u32,
+        }
+        #[derive(serde::Deserialize)]
+        struct Relatives {
+            ancestors: Vec<Relative>,
+            #[serde(rename = "adjustedVsize")]
+            size_vb: u32,
+        }
+        let response = self.http.get(&format!("/v1/cpfp/{txid}")).await.ok()?;
+        let Relatives { ancestors, size_vb } = response.json().ok()?;
+        let sizes = ancestors.iter().map(|it| (it.txid, it.weight.div_ceil(4)));
+        let sizes = sizes.chain([(txid, size_vb)]);
+        Some(
+            sizes
+                .map(|(txid, size_vb)| (txid, size_vb.into()))
+                .collect(),
+        )
+    }
+
+    /// Returns whether the explorer reports a transaction as unconfirmed.
+    pub(crate) async fn is_in_mempool(&self, txid: Txid) -> bool {
+        matches!(self.status(txid).await, Ok(Some(it)) if !it.confirmed)
+    }
+
     /// Returns another transaction that spends one of these inputs of a transaction.
     pub(crate) async fn find_conflict(
         &self,
@@ -174,10 +216,11 @@ impl Explorer {
     pub async fn deliver(
         &self,
         transaction: &Transaction,
+        fee: Fee,
         deadline: impl Future<Output = ()>,
     ) -> Result<(), ExplorerError> {
         let delivered = async {
-            let sent = self.broadcast(transaction).await;
+            let sent = self.broadcast(transaction, fee).await;
             let is_rejected = matches!(
                 sent,
                 Err(ExplorerError::Rejected(_) | ExplorerError::Deferred(_))

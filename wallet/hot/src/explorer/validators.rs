@@ -67,6 +67,9 @@ pub struct Validator {
     /// The age, in blocks, at which stake that is delegated to it begins to earn.
     #[serde(skip)]
     pub(crate) warmup_blocks: u32,
+    /// The most keys that the network elects.
+    #[serde(skip)]
+    pub(crate) seats: u32,
 }
 
 impl Validator {
@@ -148,7 +151,31 @@ pub(crate) struct OwnShare {
     pub(crate) accrued_due_height: Option<u32>,
 }
 
+/// Whose registrations of a key count.
+#[derive(Deserialize)]
+pub(crate) struct KeyOwner {
+    pub(crate) owner: KeyHashHex,
+    pub(crate) is_proven: bool,
+}
+
 impl Explorer {
+    /// Looks up the owner of a key, which can outlast its bond; `None` if it has none, or the explorer does not say.
+    pub(crate) async fn key_owner(
+        &self,
+        delegate: Delegate,
+    ) -> Result<Option<KeyOwner>, ExplorerError> {
+        #[derive(Deserialize)]
+        struct Report {
+            key_owner: Option<KeyOwner>,
+        }
+        let path = format!("/v1/validators/{delegate}");
+        let response = self.http.get_from(Base::Origin, &path).await?;
+        if response.status == 404 {
+            return Ok(None);
+        }
+        Ok(response.json::<Report>()?.key_owner)
+    }
+
     /// Looks up what has accrued to a validator itself; `None` if the explorer does not know the key.
     pub(crate) async fn own_share(
         &self,
@@ -159,6 +186,12 @@ impl Explorer {
         (response.status != 404)
             .then(|| response.json())
             .transpose()
+    }
+
+    /// Returns whether validators can declare a commission; `None` if the explorer does not say.
+    pub(crate) async fn shares_rewards(&self) -> Option<bool> {
+        let response = self.http.send("/stake", None).await.ok()?;
+        response.json::<serde_json::Value>().ok()?["shares_rewards"].as_bool()
     }
 
     /// Looks up a delegator's rewards; none if the explorer lacks the route.
@@ -199,9 +232,10 @@ impl Explorer {
                 return Ok(all);
             }
             let page: Page = response.json()?;
-            let warmup_blocks = page.warmup_blocks();
+            let (warmup_blocks, seats) = (page.warmup_blocks(), page.seats);
             all.extend(page.validators.into_iter().map(|it| Validator {
                 warmup_blocks,
+                seats,
                 ..it
             }));
             let Some(cursor) = page.next_cursor else {

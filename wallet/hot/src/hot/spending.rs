@@ -4,6 +4,7 @@ pub(super) mod amend;
 pub(super) mod ancestors;
 pub(super) mod draft;
 pub(super) mod dry_run;
+pub(super) mod forecast;
 pub(super) mod order;
 pub(super) mod pay;
 pub(super) mod prepare;

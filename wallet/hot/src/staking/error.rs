@@ -32,9 +32,27 @@ pub enum StakingError {
     /// This output is unbonding until this block.
     #[error("{0} is unbonding and cannot be withdrawn before block {1}")]
     Locked(OutPoint, u32),
-    /// No stake or reward has passed its unbonding period.
-    #[error("no stake can be withdrawn yet")]
-    NothingFree,
+    /// This delegation is unconfirmed, or liable for its former key, until this block.
+    #[error(
+        "{0} cannot be redelegated before block {1}: a delegation moves once it is confirmed, and at most once per unbonding period"
+    )]
+    Unmovable(OutPoint, u32),
+    /// No stake or reward has passed its unbonding period. If any is unbonding, this block is the first that can withdraw some.
+    #[error("no stake can be withdrawn yet{}", .0.map_or_else(String::new, |it| format!(", and none before block {it}")))]
+    NothingFree(Option<u32>),
+    /// A registration declares a commission under stake rules version 1.
+    #[error(
+        "this network has no commissions, because its proposers keep all rewards; leave the commission at 0"
+    )]
+    NoCommission,
+    /// A registration has a proof of ownership before the stake amendment.
+    #[error("this network accepts no proof until it has the stake amendment; leave the proof out")]
+    NoProof,
+    /// The proof of a registration does not name the wallet on this chain.
+    #[error(
+        "the proof is for another owner or network; make one with `synod-validator key prove` for the owner that `stake status` shows"
+    )]
+    WrongProof,
     /// The amount to unbond is out of range.
     #[error("cannot unbond {wanted_sat} sat (expected 1 to the {bonded_sat} sat that are bonded)")]
     Amount {
@@ -72,9 +90,9 @@ pub enum StakingError {
     /// The stake would go to a key without a registration.
     #[error("the explorer lists no validator with the key {0}")]
     UnknownValidator(Delegate),
-    /// A bond without a proof names the key of another wallet.
+    /// A bond names the key of another wallet, and has no proof or comes after that wallet's.
     #[error(
-        "another wallet has registered the key {0}; delegate to it, or add a proof that you hold it"
+        "another wallet has registered the key {0}; delegate to it, or add a proof that you hold it, unless that wallet has given one"
     )]
     OwnedValidator(Delegate),
     /// The unbonding would leave the network without a validator.
@@ -91,8 +109,10 @@ impl StakingError {
             Self::Malformed(e) => e.code(),
             Self::UnprovenName(_) => StakeError::Delegate.code(),
             Self::NoStake => "no-stake",
-            Self::Locked(..) => "stake-locked",
-            Self::NothingFree => "nothing-free",
+            Self::Locked(..) | Self::Unmovable(..) => "stake-locked",
+            Self::NoCommission => StakeError::Commission.code(),
+            Self::NoProof | Self::WrongProof => StakeError::Proof.code(),
+            Self::NothingFree(_) => "nothing-free",
             Self::Amount { .. } => "stake-amount",
             Self::NotBonded(_)
             | Self::UnknownOutput(_)
@@ -111,8 +131,13 @@ impl StakingError {
         match self {
             Self::Wallet(e) => e.kind(),
             Self::Descriptor(e) => e.kind(),
-            Self::Malformed(_) | Self::UnprovenName(_) | Self::Amount { .. } => ErrorKind::Usage,
-            Self::NothingFree
+            Self::Malformed(_)
+            | Self::UnprovenName(_)
+            | Self::Amount { .. }
+            | Self::NoCommission
+            | Self::NoProof
+            | Self::WrongProof => ErrorKind::Usage,
+            Self::NothingFree(_)
             | Self::NotBonded(_)
             | Self::UnknownOutput(_)
             | Self::NoRegistration
@@ -120,6 +145,7 @@ impl StakingError {
             Self::NotRegistration(_) | Self::VoteWithBond(_) => ErrorKind::Refused,
             Self::NoStake
             | Self::Locked(..)
+            | Self::Unmovable(..)
             | Self::SlashedValidator(_)
             | Self::EarlyUnbonding(..)
             | Self::UnknownValidator(_)

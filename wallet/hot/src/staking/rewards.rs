@@ -55,14 +55,14 @@ impl Staking<'_> {
         };
         let mut reviews = Vec::new();
         for part in rest.chunks(first.len()) {
-            reviews.push(self.wallet.preview_order(&order(part)).await?.review);
+            reviews.push(self.wallet.preview_order(None, &order(part)).await?.review);
         }
         for review in &reviews {
             self.wallet.expect_spend(review.txid).await?;
         }
         let mut first = order(first);
         first.response_key = key.map(|key| key.before_psbts(&reviews));
-        let (preview, draft) = self.wallet.draft_order(&first).await?;
+        let (preview, draft) = self.wallet.draft_order(Some(self.explorer), &first).await?;
         reviews.insert(0, preview.review);
         Ok((reviews, draft))
     }

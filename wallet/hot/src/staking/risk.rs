@@ -15,13 +15,14 @@ use crate::explorer::validators::Validator;
 const KEEP_RUNNING: &str = "keep its validator running for as long as `stake status` says that finality counts on its votes";
 
 impl Staking<'_> {
-    /// Refuses an unknown or slashed key unless forced. Returns the lines that the review gains.
+    /// Refuses an unknown or slashed key unless forced. Returns the lines that precede the review, and for a bond
+    /// whether it gets a seat.
     pub(super) async fn assess(
         &self,
         action: &StakeAction,
-    ) -> Result<Option<String>, StakingError> {
+    ) -> Result<(Option<String>, Option<String>), StakingError> {
         let Some((delegate, exposed_sat)) = self.exposure(action) else {
-            return Ok(None);
+            return Ok((None, None));
         };
         let key = delegate.to_string();
         let validators = self.explorer.validators().await?;
@@ -31,9 +32,9 @@ impl Staking<'_> {
         let status = validator.map(|it| it.state);
         if !self.is_forced {
             self.check(action, delegate, status).await?;
-            self.check_owner(action, validator).await?;
             check_last_validator(action, status, &validators)?;
         }
+        self.check_registration(action, validator).await?;
         let state = status.map_or("not registered", KeyState::name);
         let terms = validator
             .and_then(Validator::terms)
@@ -63,7 +64,7 @@ impl Staking<'_> {
                 .chain(voter.and_then(|it| finality_risk(it, &validators)))
                 .map(|text| format!("note         {text}")),
         );
-        Ok(Some(lines.join("\n")))
+        Ok((Some(lines.join("\n")), self.seat_note(action, &validators)))
     }
 
     /// Returns the key of the stake that an action creates, and how many of its satoshis are slashable.
@@ -121,22 +122,6 @@ impl Staking<'_> {
             .iter()
             .filter_map(|entry| entry.registration.as_ref());
         Ok(own.any(|registration| registration.delegate() == delegate))
-    }
-
-    /// Refuses a bond for another wallet's key, unless it has a proof.
-    async fn check_owner(
-        &self,
-        action: &StakeAction,
-        listed: Option<&Validator>,
-    ) -> Result<(), StakingError> {
-        if let StakeAction::Bond { registration, .. } = action
-            && registration.proof_script().is_none()
-            && listed.is_some_and(|it| it.bond_sat.to_sat() > 0 && it.state != KeyState::Unbonding)
-            && !self.has_registered(registration.delegate()).await?
-        {
-            return Err(StakingError::OwnedValidator(registration.delegate()));
-        }
-        Ok(())
     }
 
     /// Before the amendment, stake that arrived after an offense becomes liable if it is unbonded within an unbonding period of it (ADR 5).

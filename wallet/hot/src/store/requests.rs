@@ -74,7 +74,7 @@ pub(super) fn put(batch: &mut Batch, number: Option<i64>, request: &Request, now
     let insert = "INSERT INTO requests (request, key, kind, details, fingerprint, fee_rate, label, metadata, token, token_label, raises_fee, is_psbt, is_single, requested_at, payee_references) VALUES (";
     let update = ") ON CONFLICT DO UPDATE SET fingerprint = excluded.fingerprint, fee_rate = excluded.fee_rate, \
          label = coalesce(excluded.label, label), metadata = coalesce(nullif(excluded.metadata, '{}'), metadata), \
-         is_psbt = is_psbt AND excluded.is_psbt, is_single = excluded.is_single, raises_fee = excluded.raises_fee";
+         is_psbt = is_psbt AND excluded.is_psbt, raises_fee = excluded.raises_fee";
     batch
         .add(insert)
         .separated(", ")

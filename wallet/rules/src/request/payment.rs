@@ -22,7 +22,7 @@ pub struct ParsedPayment {
 }
 
 impl ParsedPayment {
-    /// Derives the request from the recipients and options.
+    /// Derives the request from the recipients and options. It gets no second attempt unless the caller allows that.
     pub fn new(
         key: Option<String>,
         recipients: Vec<Recipient>,
@@ -41,6 +41,7 @@ impl ParsedPayment {
             fingerprint: Some(fingerprint(&purpose, &funding, label)),
             label: label.map(str::to_owned),
             references: references.collect(),
+            is_single: true,
             ..Request::new(key, purpose)
         };
         Self {

@@ -136,6 +136,8 @@ pub(super) struct Shared {
     pub(super) is_closed: Arc<AtomicBool>,
     /// The node mines blocks on request.
     pub(super) can_mine: AtomicBool,
+    /// The node makes no block unless it is asked to.
+    pub(super) is_manual: AtomicBool,
     /// A tip of the index that a quorum of members no longer has.
     pub(super) lost_tip: ArcSwapOption<Tip>,
     /// The height of the node's last final block.
@@ -174,6 +176,7 @@ impl Shared {
             min_fee_sat_kvb: ArcSwapOption::default(),
             is_closed: Arc::new(AtomicBool::new(true)),
             can_mine: AtomicBool::new(false),
+            is_manual: AtomicBool::new(false),
             final_height: ArcSwapOption::default(),
             lost_tip: ArcSwapOption::default(),
             recheck: Notify::new(),
@@ -326,6 +329,11 @@ impl FollowerHandle {
     /// Returns whether the node mines blocks on request.
     pub fn can_mine(&self) -> bool {
         self.shared.can_mine.load(Ordering::Relaxed)
+    }
+
+    /// Returns whether blocks come only on request.
+    pub fn is_manual(&self) -> bool {
+        self.shared.is_manual.load(Ordering::Relaxed)
     }
 
     /// The name of the network's coin, once the node has responded.

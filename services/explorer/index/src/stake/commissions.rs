@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use serde::Serialize;
-use synod_api::HashHex;
 use synod_api::node::StakeTerms;
+use synod_api::{HashHex, KeyHashHex};
 use synod_primitives::{Amount, Height, OutPoint, Transaction};
 use synod_seal::{
     Anchor, Backing, DelegateHash, HistoryChange, OwnerProof, StakeChange, StakeCoin, StakeMove,
@@ -42,6 +42,15 @@ pub struct CommissionChange {
     pub percent: u8,
     /// The first block with this rate; null if another replaced it before that block.
     pub from_height: Option<u32>,
+}
+
+/// Whose registrations of a key count. Under the stake amendment a key keeps its owner after the bond is gone.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct KeyOwner {
+    /// The hash of the owner's key.
+    pub owner: KeyHashHex,
+    /// Whether the key or the chain spec has named that owner, so that no other can claim the key.
+    pub is_proven: bool,
 }
 
 /// A bonded output, spent or not.
@@ -158,13 +167,13 @@ impl BlockOutputs<'_> {
     }
 }
 
-/// Returns the changes, newest first; `None` if the outputs, which are in chain order, contradict each other.
+/// Returns the changes, newest first, and the key's owner after them; `None` if the outputs, which are in chain order, contradict each other.
 pub(crate) fn replay(
     delegate: DelegateHash,
     outputs: &[BondedOutput],
     bootstrap_height: Height,
     rules: &CommissionRules,
-) -> Option<Vec<CommissionChange>> {
+) -> Option<(Vec<CommissionChange>, Option<KeyOwner>)> {
     let mut blocks: BTreeMap<u32, BlockOutputs<'_>> = BTreeMap::new();
     for output in outputs {
         blocks
@@ -208,5 +217,10 @@ pub(crate) fn replay(
         });
     }
     changes.reverse();
-    Some(changes)
+    let record = table.key_record(&delegate, bootstrap_height);
+    let owner = record.map(|it| KeyOwner {
+        owner: KeyHashHex::from_bytes(it.owner.0),
+        is_proven: it.is_proven,
+    });
+    Some((changes, owner))
 }

@@ -11,8 +11,8 @@ use super::value::Row;
 use super::{Reader, StoreError, TxNumber};
 use crate::stake::commissions::{BondedOutput, replay};
 use crate::stake::{
-    CommissionChange, CommissionRules, Delegator, OwnedStake, OwnedStakeKind, REGISTRATION,
-    SealedRange,
+    CommissionChange, CommissionRules, Delegator, KeyOwner, OwnedStake, OwnedStakeKind,
+    REGISTRATION, SealedRange,
 };
 
 fn owned(row: &Row, range: &SealedRange, terms: StakeTerms) -> Result<OwnedStake, StoreError> {
@@ -114,6 +114,25 @@ impl Reader {
         rules: CommissionRules,
         (start, end): (u32, u32),
     ) -> Result<Vec<CommissionChange>, StoreError> {
+        let (mut changes, _) = self.replay_registrations(delegate, rules).await?;
+        changes.retain(|change| (start..end).contains(&change.height));
+        Ok(changes)
+    }
+
+    /// Returns the owner of a validator's key, if it has one.
+    pub async fn key_owner(
+        &mut self,
+        delegate: KeyHashHex,
+        rules: CommissionRules,
+    ) -> Result<Option<KeyOwner>, StoreError> {
+        Ok(self.replay_registrations(delegate, rules).await?.1)
+    }
+
+    async fn replay_registrations(
+        &mut self,
+        delegate: KeyHashHex,
+        rules: CommissionRules,
+    ) -> Result<(Vec<CommissionChange>, Option<KeyOwner>), StoreError> {
         let first_height = self.sealed_range().await?.first_height;
         let bootstrap_height = Height(first_height.checked_sub(1).unwrap_or(u32::MAX));
         // Delegations matter only if they precede the first registration under the amendment, whose rate they delay.
@@ -129,14 +148,12 @@ impl Reader {
             .fetch_all(&mut self.tx)
             .await?;
         let outputs = rows.iter().map(bonded).collect::<Result<Vec<_>, _>>()?;
-        let mut changes = replay(
+        replay(
             DelegateHash(delegate.to_bytes()),
             &outputs,
             bootstrap_height,
             &rules,
         )
-        .ok_or_else(|| StoreError::bad_row("stake_outputs", "spent_by", delegate))?;
-        changes.retain(|change| (start..end).contains(&change.height));
-        Ok(changes)
+        .ok_or_else(|| StoreError::bad_row("stake_outputs", "spent_by", delegate))
     }
 }

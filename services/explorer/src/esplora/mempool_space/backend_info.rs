@@ -6,6 +6,7 @@ use axum::response::IntoResponse;
 use futures_util::FutureExt as _;
 use serde::{Deserialize, Serialize};
 use synod_api::node::Allocation;
+use synod_api::records::Consistency;
 use synod_explorer_index::snapshot::Snapshot;
 use utoipa::{IntoParams, ToSchema};
 
@@ -51,6 +52,9 @@ pub(crate) struct BackendBody {
     /// The longest `OP_RETURN` script that the node relays, in bytes.
     #[serde(skip_serializing_if = "Option::is_none")]
     max_data_bytes: Option<u32>,
+    /// Which writes a read of records includes by default. Unless that is `latest`, wallets wait for the block of a write.
+    #[schema(inline)]
+    record_consistency: Consistency,
     /// The height of the last block.
     height: u32,
     /// True when the index has reached the node's tip.
@@ -125,6 +129,7 @@ pub(super) async fn describe(
         allocation,
         supply_sat: issuance.map(|it| it.supply_sat(snapshot.tip.height)),
         max_data_bytes: explorer.follower.max_data_bytes(),
+        record_consistency: crate::views::records::default_consistency(explorer),
         height: snapshot.tip.height,
         synced: explorer.follower.has_caught_up(),
         time: None,

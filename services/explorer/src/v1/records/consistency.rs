@@ -11,6 +11,7 @@ use tokio::time::Instant;
 
 use super::{failed, open, wait_for};
 use crate::state::Explorer;
+use crate::views::records::default_consistency;
 
 /// How long a linearizable read waits for the index to reach the committed block.
 const INDEX_TIMEOUT: Duration = Duration::from_secs(10);
@@ -37,7 +38,7 @@ pub(super) async fn open_store(
     name: &str,
     consistency: Option<Consistency>,
 ) -> Result<(Snapshot, OpenStore), ApiError> {
-    let consistency = consistency.unwrap_or_default();
+    let consistency = consistency.unwrap_or_else(|| default_consistency(explorer));
     let (mut snapshot, committed) = match consistency {
         Consistency::Linearizable => committed(explorer)
             .await

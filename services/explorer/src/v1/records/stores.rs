@@ -1,7 +1,7 @@
 //! `GET /v1/stores` and `GET /v1/stores/{store}`.
 
 use axum::extract::State;
-use synod_api::records::{RecordStore, RecordStorePage, StoreQuery};
+use synod_api::records::{Consistency, RecordStore, RecordStorePage, StoreQuery};
 use synod_service::page::PageQuery;
 use synod_service::{ApiError, Json, Path, Query};
 
@@ -52,8 +52,10 @@ pub(crate) async fn get(
     Path(name): Path<String>,
     Query(query): Query<StoreQuery>,
 ) -> Result<Json<RecordStore>, ApiError> {
-    let (_, store) = open_store(&explorer, &name, query.consistency).await?;
-    Ok(Json(if query.pending == Some(true) {
+    let lists_pending = query.pending == Some(true);
+    let implied = lists_pending.then_some(Consistency::Latest);
+    let (_, store) = open_store(&explorer, &name, query.consistency.or(implied)).await?;
+    Ok(Json(if lists_pending {
         store.details()
     } else {
         store.body

@@ -296,7 +296,7 @@ async fn unless_away(State(node): State<FakeNode>, request: Request, next: Next)
 }
 
 fn problem(status: u16, code: &str) -> Response {
-    let body = json!({ "type": "about:blank", "title": "t", "status": status, "detail": code,
+    let body = json!({ "type": "about:blank", "title": "t", "status": status, "detail": "the node's figures",
         "code": code, "request_id": "r" });
     let status = StatusCode::from_u16(status).expect("a status");
     (

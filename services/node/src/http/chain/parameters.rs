@@ -9,6 +9,7 @@ use synod_chainspec::ChainSpec;
 use synod_ledger::Rules;
 use synod_service::ApiError;
 
+use crate::config::DevControl;
 use crate::http::render::{response, satoshis};
 use crate::state::AppState;
 
@@ -50,6 +51,7 @@ pub(crate) async fn get_parameters(
     parameters.issuance = Some(issuance(&state.spec));
     parameters.max_data_bytes = Some(state.max_data_bytes);
     parameters.is_closed = state.spec.is_closed();
+    parameters.is_manual = state.stake.dev_control == DevControl::OnRequest;
     response::json(&headers, &parameters)
 }
 

@@ -3,11 +3,12 @@
 use axum::extract::State;
 use synod_api::node::MAX_PACKAGE;
 use synod_api::node::admission::{Admission, Admit, Admitted};
-use synod_mempool::{FeeRate, MemberResult, Options, PackageError, PackageResult};
+use synod_mempool::{MemberResult, Options, PackageError, PackageResult};
 use synod_node_core::{Node, StorageError};
 use synod_primitives::Transaction;
 use synod_service::{ApiError, Json};
 
+use super::fee_limit::limited;
 use super::transaction::decode;
 use crate::http::error;
 use crate::http::problems::BadPackage;
@@ -35,11 +36,7 @@ pub(crate) async fn admit_transactions(
     let decoded = request.transactions.into_iter();
     let decoded = decoded.map(|it| decode(&it.0.into()));
     let transactions = decoded.collect::<Result<Vec<_>, _>>()?;
-    let limit = request.max_fee_sat_kvb.map(i64::from);
-    let options = Options {
-        max_fee_rate: limit.map(FeeRate::from_sat_per_kvb),
-        ..Options::default()
-    };
+    let options = limited(&state, request.max_fee_sat_kvb);
     let dry_run = request.dry_run;
     let result = state.chain.run(move |node, now| match &transactions[..] {
         [single] if dry_run => test_single(node, single, options, now),

@@ -4,10 +4,11 @@ use axum::extract::State;
 use bytes::Bytes;
 use synod_api::node::{MAX_PACKAGE, PackageResult, PackageTransaction};
 use synod_api::{AmountSat, HashHex};
-use synod_mempool::{MemberResult, Options};
+use synod_mempool::MemberResult;
 use synod_primitives::{Transaction, hex};
-use synod_service::{ApiError, Json};
+use synod_service::{ApiError, Json, Query};
 
+use super::fee_limit::{FeeLimitQuery, limited};
 use super::transaction::{check_decided, decode};
 use crate::http::error;
 use crate::http::problems::{BadPackage, UndecidedProblem};
@@ -19,6 +20,7 @@ use crate::state::AppState;
     summary = "Submit a package",
     description = "Submits a child with its unconfirmed parents, parents first, as an array of \
                    hex. The child may pay for its parents.",
+    params(FeeLimitQuery),
     request_body(content = Vec<String>, example = json!([super::EXAMPLE_TRANSACTION])),
     responses(
         (status = 200, description = "The result for the package and each transaction", body = PackageResult),
@@ -28,6 +30,7 @@ use crate::state::AppState;
 )]
 pub(crate) async fn submit_package(
     State(state): State<AppState>,
+    Query(query): Query<FeeLimitQuery>,
     Json(members): Json<Vec<String>>,
 ) -> Result<Json<PackageResult>, ApiError> {
     if members.is_empty() || members.len() > MAX_PACKAGE {
@@ -38,10 +41,10 @@ pub(crate) async fn submit_package(
         .iter()
         .map(|text| parse(text))
         .collect::<Result<Vec<_>, _>>()?;
-    let submitted = transactions.clone();
+    let (submitted, options) = (transactions.clone(), limited(&state, query.max_fee_sat_kvb));
     let result = state
         .chain
-        .run(move |node, now| node.submit_package(&submitted, Options::default(), now))
+        .run(move |node, now| node.submit_package(&submitted, options, now))
         .await
         .map_err(error::unavailable)?;
     // Later rejections may only follow from the first.

@@ -3,10 +3,11 @@
 use axum::extract::State;
 use synod_api::node::TestTransaction;
 use synod_api::{AmountSat, HashHex};
-use synod_mempool::{Accepted, Options, Rejected};
+use synod_mempool::{Accepted, Rejected};
 use synod_primitives::Transaction;
-use synod_service::{ApiError, Json, RawOrHex};
+use synod_service::{ApiError, Json, Query, RawOrHex};
 
+use super::fee_limit::{FeeLimitQuery, limited};
 use super::transaction::decode;
 use crate::http::error;
 use crate::http::problems::BadTransaction;
@@ -18,6 +19,7 @@ use crate::state::AppState;
     summary = "Test a transaction",
     description = "Checks whether the mempool would accept a transaction, raw or in hex, without \
                    submitting it.",
+    params(FeeLimitQuery),
     request_body(content((Vec<u8> = "application/octet-stream"), (String = "text/plain", example = json!(super::EXAMPLE_TRANSACTION)))),
     responses(
         (status = 200, description = "What would happen", body = TestTransaction),
@@ -26,13 +28,14 @@ use crate::state::AppState;
 )]
 pub(crate) async fn test_transaction(
     State(state): State<AppState>,
+    Query(query): Query<FeeLimitQuery>,
     RawOrHex(raw): RawOrHex,
 ) -> Result<Json<TestTransaction>, ApiError> {
     let transaction = decode(&raw)?;
-    let tested = transaction.clone();
+    let (tested, options) = (transaction.clone(), limited(&state, query.max_fee_sat_kvb));
     let result = state
         .chain
-        .run(move |node, now| node.test_transaction(&tested, Options::default(), now))
+        .run(move |node, now| node.test_transaction(&tested, options, now))
         .await
         .map_err(error::unavailable)?;
     Ok(Json(body(&transaction, &result)))

@@ -5,12 +5,13 @@ use bytes::Bytes;
 use serde::Deserialize;
 use synod_api::HashHex;
 use synod_api::node::SubmitTransaction;
-use synod_mempool::{FeeRate, Options, Rejected, RejectionClass};
+use synod_mempool::{Options, Rejected, RejectionClass};
 use synod_node_core::{Admission, SubmittedTransaction};
 use synod_primitives::{PeerId, Transaction};
 use synod_service::{ApiError, Json, Query, RawOrHex};
 use utoipa::IntoParams;
 
+use super::fee_limit::limited;
 use crate::http::error;
 use crate::http::problems::{BadTransaction, UndecidedProblem};
 use crate::locks::read;
@@ -22,7 +23,8 @@ use crate::state::AppState;
 pub(crate) struct SubmitQuery {
     /// Whether a transaction with missing parents is kept until they arrive; true by default.
     hold_orphan: Option<bool>,
-    /// Rejects a transaction whose fee rate is higher, in satoshis per 1000 virtual bytes, as `max-fee-exceeded`.
+    /// Rejects a transaction whose fee rate is higher, in satoshis per 1000 virtual bytes, as `max-fee-exceeded`. The default is
+    /// 10,000,000, unless the network's minimum is that high; 4294967295 allows any fee.
     max_fee_sat_kvb: Option<u32>,
 }
 
@@ -69,10 +71,7 @@ pub(crate) async fn submit_transaction(
         transaction,
         options: Options {
             discard_orphan: query.hold_orphan == Some(false),
-            max_fee_rate: query
-                .max_fee_sat_kvb
-                .map(|it| FeeRate::from_sat_per_kvb(it.into())),
-            ..Options::default()
+            ..limited(&state, query.max_fee_sat_kvb)
         },
         from: PeerId::LOCAL,
     };

@@ -223,7 +223,9 @@ impl Process {
     /// Posts a transaction; returns the status and the body.
     pub(crate) async fn post_transaction(&self, transaction: &Transaction) -> (u16, Value) {
         let raw = transaction.raw().clone();
-        let response = self.post("/v1/transactions", raw).await;
+        let response = self
+            .post("/v1/transactions?max_fee_sat_kvb=4294967295", raw)
+            .await;
         (response.status.as_u16(), response.body)
     }
 

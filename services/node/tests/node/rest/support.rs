@@ -194,7 +194,7 @@ impl TestNode {
     pub(crate) async fn submit(&self, transaction: &Transaction) -> HashHex {
         let response = self
             .client
-            .submit_transaction(transaction.raw().clone())
+            .forward_transaction(transaction.raw().clone())
             .await;
         response.expect("the mempool takes it").txid
     }

@@ -62,9 +62,10 @@ pub(crate) async fn consolidate(
             .error(format!("`max_inputs` must be 2 to {MAX_NAMED_COINS}.")));
     }
     wallet.refresh(explorer).await?;
-    let mut run = ConsolidationRun::plan(wallet.hot(), &wanted, Overrides::default())
-        .await
-        .map_err(of_hot)?;
+    let mut run =
+        ConsolidationRun::plan(wallet.hot(), Some(explorer), &wanted, Overrides::default())
+            .await
+            .map_err(of_hot)?;
     run.token = caller.token();
     run.response_key = key.map(|key| key.0);
     let mut status = StatusCode::OK;

@@ -59,10 +59,14 @@ pub(crate) async fn amend_psbt(
         .await
         .map_err(of_hot)?;
     if is_dry_run {
-        return preview(&wallet, &order).await;
+        return preview(&wallet, state.wallets.explorer(), &order).await;
     }
     order.request.token = caller.token();
     order.response_key = key.map(|key| key.0);
-    let (draft, _) = wallet.hot().draft_order(&order).await.map_err(of_hot)?;
+    let (draft, _) = wallet
+        .hot()
+        .draft_order(explorer, &order)
+        .await
+        .map_err(of_hot)?;
     Ok(noted_draft_body(&wallet, &draft.review)?.into_response())
 }

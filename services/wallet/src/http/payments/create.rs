@@ -61,7 +61,8 @@ pub(crate) struct PaymentQuery {
 ///
 /// Signs with the wallet's unlocked keys and broadcasts. With the header `Idempotency-Key` a repeated request is paid once;
 /// after a crash the same transaction is sent again. If the result of the broadcast is undecided, the payment stays
-/// stored and the status is 202. A payment that the network rejects can be retried with the same key.
+/// stored and the status is 202. A payment that the network rejects (`tx-rejected`) ends its key, unless it has `"retry": true`.
+/// A refusal before signing, such as `chain-too-long` or `fee-too-low`, leaves the key free.
 /// `GET /v1/wallets/{name}/withdrawals/{txid}` follows the payment.
 #[utoipa::path(
     post,
@@ -147,7 +148,7 @@ pub(crate) fn parse_payment(
         metadata: body.metadata.clone(),
         fee_rate: given_fee_rate(body.fee_rate_sat_vb)?,
         raises_fee: body.raise_fee,
-        is_single: body.retry == Some(false),
+        is_single: body.retry != Some(true),
         token: caller.token(),
         ..payment.request
     };

@@ -82,9 +82,13 @@ pub(crate) async fn create(
     timelocks.check_funding(&state, &wallet, &payment).await?;
     let mut order = Box::pin(payment_order(&wallet, explorer, payment)).await?;
     if is_dry_run {
-        return preview(&wallet, &order).await;
+        return preview(&wallet, explorer, &order).await;
     }
     order.response_key = key.map(|key| key.0);
-    let (draft, _) = wallet.hot().draft_order(&order).await.map_err(of_hot)?;
+    let (draft, _) = wallet
+        .hot()
+        .draft_order(Some(explorer), &order)
+        .await
+        .map_err(of_hot)?;
     Ok(noted_draft_body(&wallet, &draft.review)?.into_response())
 }

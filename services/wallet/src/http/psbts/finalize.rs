@@ -11,6 +11,7 @@ use synod_wallet_core::{
     psbt::{self, PsbtError},
 };
 use synod_wallet_hot::{
+    explorer::Fee,
     hot::{HotError, unsigned_txid},
     responses::txid_hex,
     store::Work,
@@ -115,6 +116,7 @@ async fn broadcast(
     let explorer = state.wallets.explorer();
     let work = Work::Psbt(unsigned_txid(transaction.clone()));
     let mut round = state.wallets.complete_round(work).await?;
+    let mut fee = Fee::Unchecked;
     while let Some(wallet) = round.try_next().await? {
         let checked =
             wallet
@@ -130,13 +132,18 @@ async fn broadcast(
         timelocks
             .check_broadcast(state, &wallet, transaction)
             .await?;
+        if wallet.hot().has_reviewed(transaction).await {
+            fee = Fee::Checked;
+        }
     }
     drop(round);
     let guard = publication(state);
     Box::pin(guard.release(transaction))
         .await
         .map_err(of_spend)?;
-    let sent = explorer.deliver(transaction, std::future::pending()).await;
+    let sent = explorer
+        .deliver(transaction, fee, std::future::pending())
+        .await;
     sent.map_err(|error| of_hot(error.into()))?;
     if let Some(input) = transaction.input.first() {
         let mut round = state

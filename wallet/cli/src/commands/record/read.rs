@@ -47,14 +47,14 @@ enum Level {
 struct ReadArgs {
     /// The store
     store: String,
-    /// Which writes are included
-    #[arg(long, value_name = "LEVEL", default_value = "latest")]
-    consistency: Level,
+    /// Which writes are included [default: confirmed under bft, raft and paxos, unless blocks come only on request; else latest]
+    #[arg(long, value_name = "LEVEL")]
+    consistency: Option<Level>,
 }
 
 impl ReadArgs {
     fn consistency(&self) -> Option<Consistency> {
-        Some(match self.consistency {
+        Some(match self.consistency? {
             Level::Latest => Consistency::Latest,
             Level::Confirmed => Consistency::Confirmed,
             Level::Final => Consistency::Final,

@@ -27,7 +27,7 @@ use crate::{
 /// How a write is made.
 #[derive(Debug, Clone, Args)]
 struct WriteArgs {
-    /// Return once the write has reached this state [default: pending; confirmed if it has a condition]
+    /// Return once the write has reached this state [default: confirmed if it has a condition or reads default to that, else pending]
     #[arg(long, value_name = "STATE")]
     wait: Option<Wait>,
     /// How long to wait
@@ -259,7 +259,9 @@ async fn submit_with_edit(
         request_id: args.request_id,
     };
     let needs_finality = request.wait == Some(synod_api::records::RecordState::Final);
-    let mut writing = Writing::new(&wallet, explorer, request).map_err(failure)?;
+    let mut writing = Writing::new(&wallet, explorer, request)
+        .await
+        .map_err(failure)?;
     let keys = hot.session.wallet_keys()?;
     let deadline = tokio::time::Instant::now() + Duration::from_secs(args.timeout);
     let until_signal = || tokio::time::timeout_at(deadline, interrupt::defer()).map(drop);

@@ -40,7 +40,10 @@ pub(super) async fn run(
         .order(&request, fee_rate, overrides)
         .await
         .map_err(failure)?;
-    let preview = wallet.preview_order(&order).await.map_err(failure)?;
+    let preview = wallet
+        .preview_order(hot.network(), &order)
+        .await
+        .map_err(failure)?;
     hot.session.check_keys().map_err(suggest_psbt)?;
     let question = "Withdraw this, and the rest at the same fee rate?";
     ask(&hot.session, &preview.review, false, question)?;
@@ -65,7 +68,7 @@ pub(super) async fn run(
                 biased;
                 () = &mut signal => return Err(Failure::new(Exit::Interrupted, "interrupted", "interrupted")),
                 next = staking.order(&request, fee_rate, overrides) => match next {
-                    Err(StakingError::NothingFree) => return Ok(()),
+                    Err(StakingError::NothingFree(_)) => return Ok(()),
                     next => next.map_err(failure)?.0,
                 },
             };

@@ -42,6 +42,7 @@ impl<'w> ConsolidationRun<'w> {
     /// Plans the transactions; nothing is stored.
     pub async fn plan(
         wallet: &'w HotWallet,
+        explorer: Option<&Explorer>,
         wanted: &Consolidation,
         overrides: Overrides,
     ) -> Result<Self, HotError> {
@@ -51,6 +52,7 @@ impl<'w> ConsolidationRun<'w> {
         if !overrides.high_fee {
             skip_costly(&mut merges);
         }
+        wallet.check_fee_rate(explorer, wanted.fee_rate).await?;
         let mut report = ConsolidationReport::default();
         report.remaining_coins = merges.iter().map(|merge| merge.coins.len()).sum();
         report.remaining_transactions = merges.len();
@@ -129,7 +131,7 @@ impl<'w> ConsolidationRun<'w> {
 
     /// Creates the PSBT of the next transaction, unless its coins are no longer available.
     pub async fn draft_next(&mut self) -> Result<(), HotError> {
-        let drafted = self.wallet.draft_order(&self.next_order(true)).await;
+        let drafted = self.wallet.draft_order(None, &self.next_order(true)).await;
         if let Some((preview, row)) = self.advance(drafted)? {
             let psbt = preview.review.psbt();
             let mut draft = describe(&psbt.unsigned_tx, row.id, preview.review.fee_sat);

@@ -84,13 +84,14 @@ impl HotWallet {
     /// Describes a record transaction without sending it.
     pub(crate) async fn dry_run_record(
         &self,
+        explorer: &Explorer,
         record: &RecordOrder,
     ) -> Result<SpendPreview, HotError> {
         let has_marker = self
             .read_recent(RecentWallet::record_marker)
             .await?
             .is_some();
-        let mut preview = self.dry_run(&record.order(has_marker)).await?;
+        let mut preview = self.dry_run(explorer, &record.order(has_marker)).await?;
         if !has_marker {
             let note = "The wallet's first write costs more: another transaction creates its marker coin, which this one then spends.";
             preview.notes.push(note.to_owned());

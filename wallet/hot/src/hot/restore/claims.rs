@@ -179,7 +179,6 @@ impl HotWallet {
             // repetition matches.
             Some(_) => &Request {
                 fingerprint: None,
-                is_single: stored.is_single,
                 raises_fee: stored.raises_fee,
                 ..request.clone()
             },

@@ -14,7 +14,7 @@ use synod_wallet_rules::decide::{self, Permit, Resend};
 
 use super::{attempts::Attempt, tracking::ConfirmedAt};
 use crate::{
-    explorer::{Explorer, ExplorerError},
+    explorer::{Explorer, ExplorerError, Fee},
     hot::{HotError, HotWallet, LockedWallet, Paid, RecentWallet, Turn, restore::claims::held_by},
     request::delivery::{Refusal, Step, Undelivered},
     store::Ending,
@@ -319,7 +319,7 @@ impl Deliveries<'_> {
         is_first: bool,
     ) -> Result<Delivery, HotError> {
         let txid = transaction.compute_txid();
-        let reason = match explorer.deliver(transaction, pending()).await {
+        let reason = match explorer.deliver(transaction, Fee::Checked, pending()).await {
             Ok(()) => {
                 let stored = async {
                     self.end_delivery(

@@ -1,12 +1,9 @@
-//! Fetching the unconfirmed relatives that others have sent, which fee rates and the limits on chains depend on.
+//! Fetching the unconfirmed relatives that others have sent, which fee rates depend on.
 
 use std::collections::BTreeSet;
 
 use futures_util::future::BoxFuture;
-use synod_wallet_core::{
-    bitcoin::Txid,
-    wallet::{ChainSize, Funding},
-};
+use synod_wallet_core::{bitcoin::Txid, wallet::Funding};
 
 use crate::{
     explorer::Explorer,
@@ -59,21 +56,4 @@ impl HotWallet {
             Ok(())
         })
     }
-}
-
-/// Returns whether nodes would refuse a transaction of `added_vb`, because one of the `roots` would get too many or too large
-/// descendants. Each root is given with its size in virtual bytes.
-pub(in crate::hot) async fn has_full_chain(
-    explorer: &Explorer,
-    roots: Vec<(Txid, u64)>,
-    added_vb: u64,
-) -> bool {
-    for (txid, root_vb) in roots {
-        let (count, size_vb) = (2, root_vb + added_vb);
-        let descendants = explorer.descendants(txid).await;
-        if descendants.is_some_and(|(chain, _)| !chain.admits(ChainSize { count, size_vb })) {
-            return true;
-        }
-    }
-    false
 }

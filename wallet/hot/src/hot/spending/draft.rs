@@ -1,15 +1,15 @@
 //! PSBTs that are signed elsewhere.
 
 use synod_wallet_core::{
-    bitcoin::Psbt,
+    bitcoin::{Psbt, Transaction},
     psbt::{self, ChainState},
 };
 
 use super::replay::draft_response;
 use crate::{
     explorer::Explorer,
-    hot::{HotError, HotWallet, Order, Prepared, Preview, Ready},
-    request::Request,
+    hot::{HotError, HotWallet, Order, Prepared, Preview, Ready, unsigned_txid},
+    request::{Purpose, Request},
     store::{NewPayment, PaymentRow},
 };
 
@@ -28,15 +28,19 @@ impl HotWallet {
     /// Makes a PSBT of an order, to be signed elsewhere; its coins are reserved for a day.
     ///
     /// # Errors
-    /// When it cannot be built, or a safety rule refuses.
-    pub async fn draft_order(&self, order: &Order) -> Result<(Preview, PaymentRow), HotError> {
+    /// When it cannot be built, or a safety rule refuses, or nodes would.
+    pub async fn draft_order(
+        &self,
+        explorer: Option<&Explorer>,
+        order: &Order,
+    ) -> Result<(Preview, PaymentRow), HotError> {
         let Ready {
             preview,
             permit,
             mut locked,
             turn: _turn,
             ..
-        } = match self.prepare_as(None, order, true).await? {
+        } = match self.prepare_as(explorer, order, true).await? {
             Prepared::Ready(ready) => *ready,
             Prepared::Repeat(paid) => return Err(HotError::RequestInUse(paid.txid)),
         };
@@ -74,6 +78,12 @@ impl HotWallet {
         let row = self.store.find_payment(id).await?;
         let row = row.ok_or_else(|| HotError::NotFound(format!("payment {id}")))?;
         Ok((preview, row))
+    }
+
+    /// Returns whether this wallet has built a transaction or its PSBT, and so has reviewed its fee.
+    pub async fn has_reviewed(&self, transaction: &Transaction) -> bool {
+        let row = self.newest_row(unsigned_txid(transaction.clone())).await;
+        matches!(row, Ok(Some(row)) if row.request.purpose != Purpose::External)
     }
 
     /// Returns what the wallet knows for the review of a PSBT from elsewhere. The explorer is queried for the height only if

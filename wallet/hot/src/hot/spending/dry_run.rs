@@ -9,7 +9,10 @@ use synod_wallet_core::{
     references,
 };
 
-use crate::hot::{HotError, HotWallet, Order};
+use crate::{
+    explorer::Explorer,
+    hot::{HotError, HotWallet, Order},
+};
 
 impl HotWallet {
     /// Describes the transaction of an order without storing or signing anything.
@@ -18,10 +21,11 @@ impl HotWallet {
     /// When it cannot be built, or a safety rule refuses.
     pub fn dry_run<'w>(
         &'w self,
+        explorer: &'w Explorer,
         order: &'w Order,
     ) -> BoxFuture<'w, Result<SpendPreview, HotError>> {
         Box::pin(async move {
-            let review = self.preview_order(order).await?.review;
+            let review = self.preview_order(Some(explorer), order).await?.review;
             let refused = review.refusals(order.overrides);
             if !refused.is_empty() {
                 return Err(PsbtError::Refused(refused).into());

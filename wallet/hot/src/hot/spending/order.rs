@@ -3,7 +3,7 @@
 use synod_wallet_core::{
     bitcoin::{Address, FeeRate, OutPoint, Psbt, Transaction, Txid},
     payment_text::PaymentText,
-    psbt::{Overrides, Review},
+    psbt::Overrides,
     wallet::{BuildError, Need, Payment, RawFunding, StakePlan, SurplusTerms, Wallet},
 };
 use synod_wallet_rules::decide::Intent;
@@ -203,16 +203,11 @@ impl Order {
         self.exposed.iter().map(Transaction::compute_txid).collect()
     }
 
-    /// Returns the unconfirmed chains of its transaction that are worth looking up, because others may have filled them.
-    pub(super) fn chains_to_check(&self, wallet: &Wallet, review: &Review) -> Vec<(Txid, u64)> {
-        let unsigned = &review.psbt().unsigned_tx;
-        // A replacement and a write of records stay in their chain, whichever coins they add.
-        if self.instead_of().is_some() || matches!(self.request.purpose, Purpose::Record(_)) {
-            Vec::new()
-        } else if self.can_wait {
-            wallet.extended_chains(unsigned)
-        } else {
-            wallet.avoidable_chains(unsigned)
-        }
+    /// Returns whether it is refused if its unconfirmed chain is full. The other kinds have their own rules for that.
+    pub(super) fn is_refused_in_full_chain(&self) -> bool {
+        matches!(
+            self.plan,
+            Plan::Payment(_) | Plan::Stake(_) | Plan::Data(..) | Plan::Consolidation(..)
+        )
     }
 }

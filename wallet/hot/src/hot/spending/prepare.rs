@@ -4,14 +4,14 @@ use futures_util::future::BoxFuture;
 use synod_wallet_core::{
     bitcoin::{Psbt, Txid},
     psbt::{self, ChainState, Context, Review},
-    wallet::{Preconditions, check_data_size},
+    wallet::{BuildError, Preconditions, check_data_size},
 };
 use synod_wallet_rules::{
     batch_mark,
     decide::{Intent, Permit, Sign},
 };
 
-use super::ancestors::has_full_chain;
+use super::forecast::{ChainFit, Chains, Use};
 use crate::{
     explorer::Explorer,
     hot::{
@@ -80,20 +80,33 @@ impl HotWallet {
     /// Builds and reviews an order without storing or signing anything.
     ///
     /// # Errors
-    /// When it cannot be built, or is a payee file that would be refused.
-    pub async fn preview_order(&self, order: &Order) -> Result<Preview, HotError> {
+    /// When it cannot be built, nodes would refuse it, or it is a payee file that would be refused.
+    pub async fn preview_order(
+        &self,
+        explorer: Option<&Explorer>,
+        order: &Order,
+    ) -> Result<Preview, HotError> {
+        let policy = Box::pin(self.policy(explorer, order, Use::Shown)).await?;
         let _turn = self.turn().await?;
         let facts = match order.intent {
             Intent::PayeeFile => Some(self.permits().facts(&order.asked(false), None).await?),
             _ => None,
         };
-        let locked = self
-            .lock_request(&order.request, &order.exposed_txids())
-            .await?;
+        let exposed = order.exposed_txids();
+        let locked = self.lock_request(&order.request, &exposed).await?;
         if let Some(mut facts) = facts {
             facts.decide(locked.wallet(), None)?;
         }
-        self.build(&locked, order, &[]).await
+        let preview = self.build(&locked, order, &[]).await?;
+        policy.check(&preview.review)?;
+        let chains = Chains::of(locked.wallet(), order, &preview.review, Use::Shown);
+        let Some((explorer, chains)) = explorer.zip(chains) else {
+            return Ok(preview);
+        };
+        drop(locked);
+        let fit = Box::pin(chains.fit(explorer)).await;
+        let mut locked = self.lock_request(&order.request, &exposed).await?;
+        Box::pin(self.avoid_full_chain(&mut locked, order, preview, &[], fit)).await
     }
 
     /// Builds and reviews an order to be signed, unless it was paid before.
@@ -119,6 +132,10 @@ impl HotWallet {
         is_psbt: bool,
     ) -> BoxFuture<'w, Result<Prepared<'w>, HotError>> {
         Box::pin(async move {
+            let usage = if is_psbt { Use::Shown } else { Use::Sent };
+            let policy = self.policy(explorer, order, usage).await?;
+            // A PSBT uses the explorer only to forecast, and submits nothing.
+            let (forecaster, explorer) = (explorer, explorer.filter(|_| !is_psbt));
             let turn = self.turn().await?;
             let (asked, exposed) = (order.asked(is_psbt), order.exposed_txids());
             let (request, mut facts) = (
@@ -135,17 +152,16 @@ impl HotWallet {
             let mut next = self
                 .next_attempt(&locked, order, request, &mut facts)
                 .await?;
-            let mut is_chain_full = false;
-            if let (Some(explorer), NextAttempt::Built(preview, ..)) = (explorer, &next)
-                && let chains = order.chains_to_check(locked.wallet(), &preview.review)
-                && !chains.is_empty()
+            let mut fit = ChainFit::Fits;
+            if let (Some(forecaster), NextAttempt::Built(preview, ..)) = (forecaster, &next)
+                && let Some(chains) = Chains::of(locked.wallet(), order, &preview.review, usage)
             {
                 drop(locked);
-                is_chain_full = has_full_chain(explorer, chains, preview.review.size_vb).await;
+                fit = chains.fit(forecaster).await;
                 // A sync may have changed the wallet while it was unlocked.
                 locked = self.lock_request(request, &exposed).await?;
                 locked = self
-                    .renew_facts(locked, &mut facts, (&asked, &exposed), Some(explorer))
+                    .renew_facts(locked, &mut facts, (&asked, &exposed), explorer)
                     .await?;
                 next = self
                     .next_attempt(&locked, order, request, &mut facts)
@@ -158,8 +174,9 @@ impl HotWallet {
                 }
                 NextAttempt::Built(preview, earlier, permit) => {
                     let preview = self
-                        .avoid_full_chain(&mut locked, order, *preview, &earlier, is_chain_full)
+                        .avoid_full_chain(&mut locked, order, *preview, &earlier, fit)
                         .await?;
+                    policy.check(&preview.review)?;
                     Ok(Prepared::Ready(Box::new(Ready {
                         preview,
                         permit,
@@ -230,7 +247,7 @@ impl HotWallet {
     }
 
     /// Builds a transaction again from confirmed coins, if it would exceed the nodes' limits on unconfirmed chains. If those
-    /// coins do not suffice, an order that can wait fails with [`HotError::ChainFull`], and any other stays as it is.
+    /// coins do not suffice, an order that can wait fails with [`HotError::ChainFull`], and a payment is refused.
     ///
     /// Locks: none; the caller has the turn and the state lock. Unconfirmed coins may stay excluded until it unlocks.
     async fn avoid_full_chain(
@@ -239,23 +256,27 @@ impl HotWallet {
         order: &Order,
         preview: Preview,
         earlier: &[Attempt],
-        is_chain_full: bool,
+        fit: ChainFit,
     ) -> Result<Preview, HotError> {
         let (wallet, review) = (locked.wallet(), &preview.review);
         let unsigned = &review.psbt().unsigned_tx;
-        let exceeds_limits =
-            is_chain_full || (order.can_wait && !wallet.fits_chains(unsigned, review.size_vb));
+        let exceeds_limits = fit != ChainFit::Fits
+            || (order.can_wait && !wallet.fits_chains(unsigned, review.size_vb));
         if !exceeds_limits {
             return Ok(preview);
         }
-        if order.can_wait && wallet.avoidable_chains(unsigned).is_empty() {
-            return Err(HotError::ChainFull);
+        if !wallet.avoidable_chains(unsigned).is_empty() {
+            locked.hold_unconfirmed();
+            if let Ok(from_confirmed) = self.build(locked, order, earlier).await {
+                return Ok(from_confirmed);
+            }
         }
-        locked.hold_unconfirmed();
-        match self.build(locked, order, earlier).await {
-            Ok(from_confirmed) => Ok(from_confirmed),
-            Err(_) if order.can_wait => Err(HotError::ChainFull),
-            Err(_) => Ok(preview),
+        if order.can_wait {
+            Err(HotError::ChainFull)
+        } else if fit == ChainFit::Exceeds && order.is_refused_in_full_chain() {
+            Err(BuildError::ChainTooLong.into())
+        } else {
+            Ok(preview)
         }
     }
 

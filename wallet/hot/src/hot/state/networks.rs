@@ -6,6 +6,7 @@ use futures_util::future::BoxFuture;
 use synod_api::node::Allocation;
 use synod_wallet_core::{amount::Ticker, bitcoin::FeeRate, descriptors::Descriptors};
 
+use crate::hot::spending::forecast::{DEFAULT_MIN_FEE, sufficient_rate};
 use crate::{
     clock::Clock,
     explorer::{Explorer, identity::NetworkIdentity},
@@ -57,9 +58,7 @@ impl HotWallet {
         }
         Ok(match self.store.min_fee().await? {
             Some(0) => FeeRate::ZERO,
-            None | Some(1..=1000) => FeeRate::BROADCAST_MIN,
-            // The minimum gets the same margin as the explorer's estimates, because nodes round a transaction's size up.
-            Some(sat_kvb) => FeeRate::from_sat_per_kwu((u64::from(sat_kvb) * 102).div_ceil(400)),
+            other => sufficient_rate(other.unwrap_or(DEFAULT_MIN_FEE)).max(FeeRate::BROADCAST_MIN),
         })
     }
 

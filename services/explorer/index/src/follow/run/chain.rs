@@ -239,6 +239,9 @@ impl Follower {
             self.shared
                 .is_closed
                 .store(parameters.is_closed, Ordering::Relaxed);
+            self.shared
+                .is_manual
+                .store(parameters.is_manual, Ordering::Relaxed);
             let can_mine = !Network::of(chain).has_validators() && self.node.can_mine().await;
             self.shared.can_mine.store(can_mine, Ordering::Relaxed);
             self.shared

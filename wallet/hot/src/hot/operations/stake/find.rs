@@ -12,8 +12,10 @@ use synod_wallet_core::{
     bitcoin::{
         OutPoint, ScriptBuf, Transaction, TxIn, Txid, hashes::Hash as _, hex::DisplayHex as _,
     },
-    stake::{Delegate, REGISTRATION_INDEX, Registration, StakeCoin, StakeOwner, StakeProgram},
-    wallet::own_scripts,
+    stake::{
+        Delegate, REGISTRATION_INDEX, Registration, StakeCoin, StakeOwner, StakeProgram, StakeTag,
+    },
+    wallet::{own_scripts, stake_tag},
 };
 
 use crate::{
@@ -41,6 +43,8 @@ pub struct StakeEntry {
     pub registration: Option<Registration>,
     /// Like `height`, but for what stays after a partial unbonding, that of the original output.
     pub first_height: Option<u32>,
+    /// Whether the block at `first_height` has moved it from another key.
+    pub is_redelegated: bool,
 }
 
 /// A stake output that was slashed.
@@ -252,8 +256,11 @@ fn unspent(found: &Found, owner: &StakeOwner) -> Vec<StakeEntry> {
                 continue;
             }
             let registration = coin.registration();
+            let (first, first_height) = origin(found, transaction, *height, &coin.program);
             entries.push(StakeEntry {
-                first_height: first_height(found, transaction, *height, &coin.program),
+                first_height,
+                is_redelegated: first.input.iter().find_map(stake_tag)
+                    == Some(StakeTag::Redelegate),
                 coin,
                 height: *height,
                 registration,
@@ -264,13 +271,13 @@ fn unspent(found: &Found, owner: &StakeOwner) -> Vec<StakeEntry> {
     entries
 }
 
-/// Follows a transaction's output back through the inputs with the same program.
-fn first_height<'a>(
+/// Follows a transaction's output back through the inputs with the same program; returns the first transaction and its height.
+fn origin<'a>(
     found: &'a Found,
     mut transaction: &'a Transaction,
     mut height: Option<u32>,
     program: &StakeProgram,
-) -> Option<u32> {
+) -> (&'a Transaction, Option<u32>) {
     let source = |input: &TxIn| {
         let OutPoint { txid, vout } = input.previous_output;
         let (parent, height) = found.get(&txid)?;
@@ -279,7 +286,7 @@ fn first_height<'a>(
     while let Some(parent) = transaction.input.iter().find_map(source) {
         (transaction, height) = parent;
     }
-    height
+    (transaction, height)
 }
 
 fn slashed(found: &Found, owner: &StakeOwner) -> Vec<SlashedStake> {
