@@ -46,7 +46,8 @@ class Side:
     def __init__(self, network, folder, programs):
         self.network, self.folder, self.programs = network, folder, programs
         self.names, self.rows, self.weights = {}, {}, []
-        self.columns = ", ".join(it["name"] for it in self.query("PRAGMA table_info(requests)"))
+        # The default of `retry` differs from that of 0.10.0, and takes no part in matching a repetition.
+        self.columns = ", ".join(it["name"] for it in self.query("PRAGMA table_info(requests)") if it["name"] != "is_single")
 
     def query(self, statement):
         path = self.folder / "data/wallet/wallets/shop.sqlite"
