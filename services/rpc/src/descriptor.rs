@@ -56,6 +56,8 @@ pub(crate) struct Derived {
     pub(crate) solution: Option<miniscript::Descriptor<DefiniteDescriptorKey>>,
     /// The private keys that the descriptor has for it.
     pub(crate) keys: Vec<PrivateKey>,
+    /// Whether it is a taproot script whose key path the descriptor can sign.
+    pub(crate) signs_key_path: bool,
     body: String,
 }
 
@@ -218,6 +220,8 @@ impl Descriptor {
     pub(crate) fn derive(&self, index: u32) -> Result<Vec<Derived>> {
         let (body, derived) = self.derive_keys(index)?;
         let keys: Vec<_> = derived.iter().filter_map(|key| key.private).collect();
+        let signs_key_path = matches!(outer_call(&body).0, "tr" | "rawtr")
+            && self.keys().next().is_some_and(Key::is_private);
         let script = match (outer_call(&body), &derived[..], &self.fixed) {
             (_, _, Some(script)) => script.clone(),
             (("rawtr", _), [key], _) => ScriptBuf::new_p2tr_tweaked(
@@ -233,12 +237,19 @@ impl Descriptor {
                     .map(|body| Derived::solve(body, &keys))
                     .collect();
             }
-            _ => return Ok(vec![with_stack(&body, || Derived::solve(&body, &keys))?]),
+            _ => {
+                let solved = with_stack(&body, || Derived::solve(&body, &keys))?;
+                return Ok(vec![Derived {
+                    signs_key_path,
+                    ..solved
+                }]);
+            }
         };
         Ok(vec![Derived {
             script,
             solution: None,
             keys,
+            signs_key_path,
             body,
         }])
     }
@@ -326,6 +337,7 @@ impl Derived {
             script: solution.script_pubkey(),
             solution: Some(solution),
             keys: keys.to_vec(),
+            signs_key_path: false,
             body: body.to_owned(),
         })
     }

@@ -105,6 +105,23 @@ pub(crate) fn set_previous(psbt: &mut Psbt, index: usize, mut previous: Transact
     input.non_witness_utxo = Some(previous);
 }
 
+/// Removes the previous transactions if all inputs are taproot, whose signatures cover the amounts of all inputs.
+pub(crate) fn drop_needless_transactions(psbt: &mut Psbt) {
+    const ANYONE_CAN_PAY: u32 = 0x80;
+    let covers_amounts = |input: &Input| {
+        let spent = input.witness_utxo.as_ref();
+        spent.is_some_and(|output| output.script_pubkey.is_p2tr())
+            && input
+                .sighash_type
+                .is_none_or(|it| it.to_u32() & ANYONE_CAN_PAY == 0)
+    };
+    if psbt.inputs.iter().all(covers_amounts) {
+        for input in &mut psbt.inputs {
+            input.non_witness_utxo = None;
+        }
+    }
+}
+
 /// Returns the transaction as far as the PSBT can unlock its inputs, and whether each is valid.
 pub(crate) fn assemble(psbt: &Psbt) -> (Transaction, Vec<bool>) {
     let mut transaction = psbt.unsigned_tx.clone();

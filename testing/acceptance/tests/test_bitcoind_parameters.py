@@ -60,6 +60,7 @@ def valid_arguments(wallet):
         "change_address": SOMEBODY,
         "change_type": "legacy",
         "subtract_fee_from_outputs": [0],
+        "subtractFeeFromOutputs": [0],
         "inputs": points,
         "input_weights": [points[0] | {"weight": 600}],
         "minconf": 1,

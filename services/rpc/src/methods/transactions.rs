@@ -6,14 +6,17 @@ use bitcoin::constants::genesis_block;
 use bitcoin::{Network, Transaction};
 use serde_json::{Value, json};
 use synod_api::HashHex;
-use synod_api::node::{TipStatus, TransactionContext};
+use synod_api::node::{BlockTransactions, TipStatus, TransactionContext};
 
-use super::blocks::{find_header, verbosity, with_full_block, with_hex_and_fee};
+use super::blocks::{find_header, verbosity, with_full_block, with_hex_and_fee, with_summary};
 use crate::call::Call;
 use crate::context::{Context, MAX_INLINE_BYTES};
 use crate::error::{Code, Found, Result, RpcError};
 use crate::json::parse_hex;
 use crate::render::{self, hash_hex};
+
+/// The most blocks outside the active chain that are searched for a transaction.
+const MAX_STALE_BLOCKS: u32 = 1000;
 
 static GENESIS_COINBASE: LazyLock<HashHex> =
     LazyLock::new(|| hash_hex(genesis_block(Network::Regtest).header.merkle_root));
@@ -31,22 +34,60 @@ pub(super) async fn getrawtransaction(call: Call) -> Result<Value> {
         ));
     }
     let verbosity = verbosity(&call, 0)?;
-    if let Some(block) = call.get("blockhash")? {
+    let mut shown = if let Some(block) = call.get("blockhash")? {
         let (mut shown, is_active) = in_block(context, txid, block, verbosity).await?;
         shown["in_active_chain"] = is_active.into();
-        return Ok(if verbosity > 0 {
-            shown
-        } else {
-            shown["hex"].take()
-        });
+        shown
+    } else {
+        if verbosity <= 0 {
+            if let Some(raw) = context.node.transaction_raw(txid).await.found()? {
+                return Ok(const_hex::encode(raw).into());
+            }
+        } else if let Some(found) = context
+            .node
+            .transaction_context(txid, verbosity > 1)
+            .await
+            .found()?
+        {
+            return show(context, found).await;
+        }
+        let block = find_stale_block(context, txid).await?;
+        let block = block.ok_or_else(|| not_found("mempool or blockchain transaction"))?;
+        in_block(context, txid, block, verbosity).await?.0
+    };
+    Ok(if verbosity > 0 {
+        shown
+    } else {
+        shown["hex"].take()
+    })
+}
+
+/// Finds a transaction's block among those that have left the active chain, which Core's index keeps and the node's does not.
+async fn find_stale_block(context: &Context, txid: HashHex) -> Result<Option<HashHex>> {
+    let mut left = MAX_STALE_BLOCKS;
+    for tip in context.node.tips().await? {
+        let (mut hash, length) = (tip.hash, tip.branch_length.min(left));
+        left -= length;
+        for _ in 0..length {
+            let block = match with_summary(context, hash, |block| block).await {
+                Ok(block) => block,
+                // The node has only its header.
+                Err(error) if error.code == Code::MISC && !error.is_overload => {
+                    hash = find_header(&context.node, hash).await?.previous_block_hash;
+                    continue;
+                }
+                Err(error) => return Err(error),
+            };
+            // The fees of a block are known once it has been connected.
+            if block.fees_sat.is_some()
+                && matches!(&block.transactions, BlockTransactions::Ids(ids) if ids.contains(&txid))
+            {
+                return Ok(Some(hash));
+            }
+            hash = block.header.previous_block_hash;
+        }
     }
-    let unknown = || not_found("mempool or blockchain transaction");
-    if verbosity <= 0 {
-        let raw = context.node.transaction_raw(txid).await.found()?;
-        return Ok(const_hex::encode(raw.ok_or_else(unknown)?).into());
-    }
-    let found = context.node.transaction_context(txid, verbosity > 1).await;
-    show(context, found.found()?.ok_or_else(unknown)?).await
+    Ok(None)
 }
 
 /// Decodes a transaction of the mempool or the active chain; a large one on another thread.

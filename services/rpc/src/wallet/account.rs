@@ -99,11 +99,7 @@ impl Wallet {
                 .get(&address)
                 .or(self.ledger.labels.get(&address))
         });
-        let is_receiving = self
-            .ledger
-            .keychains
-            .parents(script)
-            .any(|parent| !parent.role.internal);
+        let is_receiving = self.ledger.keychains.is_receiving(script);
         given.map(String::as_str).or(is_receiving.then_some(""))
     }
 

@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use bitcoin::Script;
 use bitcoin::psbt::Output;
-use bitcoin::{Script, ScriptBuf};
 use serde_json::{Value, json};
 use synod_api::AmountSat;
 
@@ -12,7 +12,7 @@ use super::coins::{Coin, total};
 use super::fees::fixed_rate;
 use super::ledger::Ledger;
 use super::options::{Options, address_script};
-use super::{Wallet, object, refuse_avoid_reuse};
+use super::{Wallet, invalid, object, refuse_avoid_reuse};
 use crate::amount::{btc, signed_btc};
 use crate::call::Call;
 use crate::descriptor::Derived;
@@ -23,6 +23,8 @@ use crate::json::Object;
 const WALLET_VERSION: u32 = 169_900;
 const METHOD_DEPRECATED: Code = Code(-32);
 const DEFAULT_MAX_CONFIRMATIONS: i64 = 9_999_999;
+#[rustfmt::skip]
+const QUERY_OPTIONS: &[&str] = &["include_immature_coinbase", "maximumAmount", "maximumCount", "minimumAmount", "minimumSumAmount"];
 
 fn sum(coins: &[Coin<'_>], counts: impl Fn(&Coin<'_>) -> bool) -> Value {
     signed_btc(total(
@@ -114,12 +116,19 @@ pub(super) async fn getwalletinfo(call: &Call, wallet: &mut Wallet) -> Result<Va
 pub(super) async fn listunspent(call: &Call, wallet: &mut Wallet) -> Result<Value> {
     let depths = call.get_or("minconf", 1)?..=call.get_or("maxconf", DEFAULT_MAX_CONFIRMATIONS)?;
     let addresses: Vec<String> = call.get_or("addresses", Vec::new())?;
-    let scripts = addresses
-        .iter()
-        .map(|address| address_script(address))
-        .collect::<Result<BTreeSet<ScriptBuf>>>()?;
+    let mut scripts = BTreeSet::new();
+    for address in &addresses {
+        if !scripts.insert(address_script(address)?) {
+            return Err(invalid(format!(
+                "Invalid parameter, duplicated address: {address}"
+            )));
+        }
+    }
     let includes_unsafe = call.get_or("include_unsafe", true)?;
-    let options = Options(call.get_or("query_options", Object::default())?);
+    let options = Options::check(
+        call.get_or("query_options", Object::default())?,
+        QUERY_OPTIONS,
+    )?;
     let amount = |name: &'static str, default: u64| -> Result<u64> {
         Ok(options
             .get::<AmountSat>(name)?

@@ -67,15 +67,18 @@ impl FeeOptions {
 
     /// Reads what `send` and `sendall` take either as parameters or as options.
     pub(super) fn from_either<'a>(call: &'a Call, options: &Options<'a>) -> Result<Self> {
-        Self::read(
-            |name| match (call.get::<Json>(name)?, options.get::<Json>(name)?) {
-                (parameter, None) => Ok(parameter),
-                (parameter, Some(option)) if parameter.kind() == "null" => Ok(option),
-                _ => Err(invalid(format!(
-                    "Pass the {name} either as an argument, or in the options object, but not both"
-                ))),
-            },
-        )
+        let get = |name| match (call.get::<Json>(name)?, options.get::<Json>(name)?) {
+            (parameter, None) => Ok(parameter),
+            (parameter, Some(option)) if parameter.kind() == "null" => Ok(option),
+            _ => Err(invalid(format!(
+                "Pass the {name} either as an argument, or in the options object, but not both"
+            ))),
+        };
+        let mode: Option<String> = get("estimate_mode")?.get()?;
+        if get("conf_target")?.kind() != "null" && mode.is_none_or(|mode| mode == "unset") {
+            return Err(invalid("Specify estimate_mode"));
+        }
+        Self::read(get)
     }
 
     /// Reads `fee_rate` in sat/vB, `conf_target` and `estimate_mode`, which `get` finds by name. The node has one estimate

@@ -24,6 +24,8 @@ use crate::signing::find_coin;
 
 /// The most keys, scripts and descriptors in `solving_data`.
 const MAX_SOLVING_DATA: usize = 1000;
+/// In these two methods Core accepts the spelling of `send` too, but ignores it.
+const FEE_PAYERS: &str = "subtractFeeFromOutputs";
 
 pub(super) async fn fundrawtransaction(call: &Call, wallet: &mut Wallet) -> Result<Value> {
     let is_witness = call.get("iswitness")?;
@@ -32,7 +34,8 @@ pub(super) async fn fundrawtransaction(call: &Call, wallet: &mut Wallet) -> Resu
         .ok_or_else(|| Code::DESERIALIZATION.error("TX decode failed"))?;
     let options = Options::read(call, options::FUND)?;
     let rate = FeeOptions::from_options(&options)?.allowing_any_rate();
-    let funded = fund(call, wallet, transaction, &options, rate, None).await?;
+    let payers = options.get_or(FEE_PAYERS, Vec::new())?;
+    let funded = fund(call, wallet, transaction, &options, (rate, payers), None).await?;
     wallet.report_funded(&funded.transaction).await;
     let hex = const_hex::encode(encode_transaction(&funded.transaction));
     Ok(object([summary(&funded), json!({"hex": hex})]))
@@ -51,7 +54,16 @@ pub(super) async fn walletcreatefundedpsbt(call: &Call, wallet: &mut Wallet) -> 
         FeeOptions::from_options(&options)?.allowing_any_rate(),
         call.get_or("inputs", Vec::new())?,
     );
-    let funded = fund(call, wallet, transaction, &options, rate, Some(inputs)).await?;
+    let payers = options.get_or(FEE_PAYERS, Vec::new())?;
+    let funded = fund(
+        call,
+        wallet,
+        transaction,
+        &options,
+        (rate, payers),
+        Some(inputs),
+    )
+    .await?;
     wallet.report_funded(&funded.transaction).await;
     let mut unsigned = psbt::from_transaction(funded.transaction.clone());
     wallet.ledger.update_psbt(&mut unsigned);
@@ -68,18 +80,19 @@ fn summary(funded: &Funded) -> Value {
     json!({"fee": signed_btc(funded.fee_sat), "changepos": funded.change_position.map_or(json!(-1), Value::from)})
 }
 
-/// Funds a transaction as its options say. `listed` are its inputs, if the method takes them as a list: they then carry
-/// their weights, and by default none is added to them.
+/// Funds a transaction as its options say. `payers` are the outputs that pay the fee. `listed` are its inputs, if the method
+/// takes them as a list: they then carry their weights, and by default none is added to them.
 pub(super) async fn fund(
     call: &Call,
     wallet: &mut Wallet,
     transaction: Transaction,
     options: &Options<'_>,
-    rate: FeeOptions,
+    (rate, payers): (FeeOptions, Vec<i64>),
     listed: Option<Vec<Object<'_>>>,
 ) -> Result<Funded> {
     let locks = options.get_or("lock_unspents|lockUnspents", false)?;
     let mut funding = read_funding(call, options, transaction.output.len())?;
+    funding.fee_payers = read_payers(payers, transaction.output.len())?;
     funding.sat_kvb = rate.choose(call, wallet, WALLET_ERROR).await?.sat_kvb;
     funding.adds_inputs =
         options.get_or("add_inputs", listed.as_ref().is_none_or(Vec::is_empty))?;
@@ -148,13 +161,8 @@ fn read_funding(call: &Call, options: &Options<'_>, outputs: usize) -> Result<Fu
     if let Some(weight) = options.get::<u32>("max_tx_weight")? {
         funding.max_weight = MAX_STANDARD_WEIGHT.min(weight.into());
     }
-    let payers = options.get_or(
-        "subtract_fee_from_outputs|subtractFeeFromOutputs",
-        Vec::new(),
-    )?;
     Ok(Funding {
         change_type: change_type.or(funding.change_type),
-        fee_payers: read_payers(payers, outputs)?,
         is_replaceable: options.is_replaceable(call)?,
         includes_unsafe: options.get_or("include_unsafe", false)?,
         confirmations: options.confirmations()?,

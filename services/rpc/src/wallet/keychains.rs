@@ -1,6 +1,7 @@
 //! A wallet's descriptors, and the scripts that it watches.
 
 use std::collections::HashMap;
+use std::ops::Range;
 
 use bitcoin::{Script, ScriptBuf};
 use miniscript::descriptor::DescriptorType;
@@ -23,6 +24,8 @@ pub(super) struct Keychain {
     pub(super) role: Import,
     /// The weight that signatures add to an input, for each script of an index.
     satisfactions: Vec<Option<Satisfaction>>,
+    /// The indexes that it has issued, or has seen paid, while it was an active receiving descriptor.
+    receiving: Vec<Range<u32>>,
 }
 
 /// What signing adds to an input.
@@ -34,13 +37,14 @@ pub(super) struct Satisfaction {
 
 impl Satisfaction {
     pub(super) fn estimate(derived: &Derived) -> Option<Self> {
-        let Some(solution) = &derived.solution else {
-            // `rawtr`: a length byte and a Schnorr signature with its hash type.
-            return (!derived.keys.is_empty()).then_some(Self {
+        if derived.signs_key_path {
+            // A length byte and a Schnorr signature with its hash type.
+            return Some(Self {
                 weight: 66,
                 is_segwit: true,
             });
-        };
+        }
+        let solution = derived.solution.as_ref()?;
         // Our own signatures have a low R, and so one byte less than the estimate.
         let saved = match solution.desc_type() {
             _ if derived.keys.is_empty() => 0,
@@ -86,10 +90,11 @@ impl Keychains {
         let descriptor = Descriptor::parse(&role.text)?;
         let first = descriptor.derive(role.range.start)?;
         let (range, next) = (role.range.clone(), role.next);
-        let new = Keychain {
+        let mut new = Keychain {
             public: descriptor.to_normalized(),
             address_type: address_type(&first),
             satisfactions: first.iter().map(Satisfaction::estimate).collect(),
+            receiving: Vec::new(),
             descriptor,
             role,
         };
@@ -106,7 +111,10 @@ impl Keychains {
             .position(|old| old.public == new.public)
             .unwrap_or(self.all.len());
         match self.all.get_mut(number) {
-            Some(old) => *old = new,
+            Some(old) => {
+                new.receiving = std::mem::take(&mut old.receiving);
+                *old = new;
+            }
             None => self.all.push(new),
         }
         self.watch(number, range)?;
@@ -115,18 +123,25 @@ impl Keychains {
 
     /// Raises the next index of a descriptor, and watches the scripts that come into its lookahead.
     pub(super) fn advance(&mut self, number: usize, next: u32) -> Result<()> {
-        let role = &mut self
+        let Keychain {
+            role, receiving, ..
+        } = self
             .all
             .get_mut(number)
-            .ok_or_else(|| WALLET_ERROR.error("Unknown descriptor"))?
-            .role;
+            .ok_or_else(|| WALLET_ERROR.error("Unknown descriptor"))?;
+        if role.active && !role.internal && next > role.next {
+            match receiving.last_mut().filter(|last| last.end == role.next) {
+                Some(last) => last.end = next,
+                None => receiving.push(role.next..next),
+            }
+        }
         role.next = role.next.max(next);
         let added = role.range.end..role.next.saturating_add(role.lookahead).min(INDEX_END);
         role.range.end = role.range.end.max(added.end);
         self.watch(number, added)
     }
 
-    fn watch(&mut self, keychain: usize, indexes: std::ops::Range<u32>) -> Result<()> {
+    fn watch(&mut self, keychain: usize, indexes: Range<u32>) -> Result<()> {
         if self.scripts.len() + indexes.len() > MAX_SCRIPTS {
             return Err(
                 WALLET_ERROR.error(format!("A wallet watches at most {MAX_SCRIPTS} scripts"))
@@ -172,16 +187,20 @@ impl Keychains {
         self.scripts.contains_key(script)
     }
 
-    /// Returns the scripts that are not merely in a lookahead.
-    pub(super) fn issued(&self) -> impl Iterator<Item = &ScriptBuf> {
-        let is_issued = move |origin: &Origin| {
-            let role = &self.all[origin.keychain].role;
-            origin.index < role.next || role.lookahead == 0
-        };
+    /// Returns whether Core's address book has a script even without a label. Its other scripts count as change.
+    pub(super) fn is_receiving(&self, script: &Script) -> bool {
+        self.origins(script).iter().any(|origin| {
+            let keychain = &self.all[origin.keychain];
+            let mut ranges = keychain.receiving.iter();
+            ranges.any(|range| range.contains(&origin.index))
+                || !(keychain.role.internal || keychain.descriptor.is_ranged())
+        })
+    }
+
+    pub(super) fn receiving(&self) -> impl Iterator<Item = &ScriptBuf> {
         self.scripts
-            .iter()
-            .filter(move |(_, origins)| origins.iter().any(is_issued))
-            .map(|(script, _)| script)
+            .keys()
+            .filter(|script| self.is_receiving(script))
     }
 
     /// Returns the descriptors that have a script.

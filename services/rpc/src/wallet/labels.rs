@@ -71,7 +71,7 @@ pub(super) fn address_book(wallet: &Wallet) -> BTreeMap<String, (&str, &'static 
         .chain(wallet.ledger.labels.keys());
     let scripts = references
         .filter_map(|reference| address_script(reference).ok())
-        .chain(keychains.issued().cloned());
+        .chain(keychains.receiving().cloned());
     scripts
         .filter_map(|script| {
             let purpose = if keychains.contains(&script) {

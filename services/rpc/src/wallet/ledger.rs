@@ -109,7 +109,9 @@ impl Ledger {
                 position,
             } => self.update(txid, |record| record.confirmed = Some((block, position))),
             Entry::Conflicted { txid, block } => {
-                self.update(txid, |record| record.conflict = Some(block));
+                self.update(txid, |record| {
+                    (record.conflict, record.is_abandoned) = (Some(block), false);
+                });
             }
             Entry::Abandoned { txid, abandoned } => {
                 self.update(txid, |record| record.is_abandoned = abandoned);

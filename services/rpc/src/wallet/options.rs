@@ -31,6 +31,15 @@ pub(super) const BUMP: &[&str] = &[
     "replaceable",
 ];
 
+/// The options that `send` and `sendall` refuse, each with the one to use.
+const OUTDATED: [(&str, &str); 5] = [
+    ("feeRate", "fee_rate (sat/vB)"),
+    ("changeAddress", "change_address"),
+    ("changePosition", "change_position"),
+    ("lockUnspents", "lock_unspents"),
+    ("subtractFeeFromOutputs", "subtract_fee_from_outputs"),
+];
+
 #[derive(Default)]
 pub(super) struct Options<'a>(pub(super) Object<'a>);
 
@@ -40,7 +49,21 @@ impl<'a> Options<'a> {
         if call.get::<bool>("options").is_ok() {
             return Ok(Self::default());
         }
-        let options: Object = call.get_or("options", Object::default())?;
+        Self::check(call.get_or("options", Object::default())?, known)
+    }
+
+    /// As [`Self::read`], for `send` and `sendall`.
+    pub(super) fn read_current(call: &'a Call, known: &[&str]) -> Result<Self> {
+        if let Ok(options) = call.get::<Object>("options")
+            && let Some((old, new)) = OUTDATED.iter().find(|(old, _)| options.raw(old).is_some())
+        {
+            return Err(invalid(format!("Use {new} instead of {old}")));
+        }
+        Self::read(call, known)
+    }
+
+    /// Refuses an object with unknown members.
+    pub(super) fn check(options: Object<'a>, known: &[&str]) -> Result<Self> {
         for (name, value) in options.members() {
             if !known.contains(&name) && value.kind() != "null" {
                 return Err(Code::TYPE.error(format!("Unexpected key {name}")));

@@ -133,9 +133,9 @@ impl Wallet {
         Ok(())
     }
 
-    /// Takes over the account's decisions about its payments that the mempool lacks. The request makes it send them again.
+    /// Takes over the account's decisions about its payments that the mempool lacks. The request makes it send those of REST again.
     ///
-    /// With `resubmits`, the pending transactions that it does not own are submitted. Those that are rejected stay pending.
+    /// With `resubmits`, the other pending transactions are submitted. Those that are rejected stay pending.
     pub(super) async fn settle_missing(&mut self, resubmits: bool) -> Result<()> {
         self.abandon_overtaken().await;
         for transaction in self.ledger.missing_from_mempool() {
@@ -165,7 +165,7 @@ impl Wallet {
                     }
                 }
                 // Release 0.4 stored a payment that waited for its lock time as failed.
-                None | Some(State::Failed) if resubmits => {
+                None | Some(State::Unsent | State::Failed) if resubmits => {
                     let raw = encode_transaction(&transaction);
                     if let Err(error) = self.node.submit_checked_transaction(raw).await {
                         tracing::debug!(%error, "a wallet's transaction was not accepted again");

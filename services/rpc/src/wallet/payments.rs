@@ -108,10 +108,7 @@ async fn pay(
 }
 
 pub(super) async fn send(call: &Call, wallet: &mut Wallet) -> Result<Value> {
-    let options = Options::read(call, options::FUND)?;
-    if options.0.raw("feeRate").is_some() {
-        return Err(invalid("Use fee_rate (sat/vB) instead of feeRate"));
-    }
+    let options = Options::read_current(call, options::FUND)?;
     let rate = FeeOptions::from_either(call, &options)?;
     let transaction = unsigned_transaction(
         options.0.get("inputs")?,
@@ -120,7 +117,16 @@ pub(super) async fn send(call: &Call, wallet: &mut Wallet) -> Result<Value> {
         Some(options.is_replaceable(call)?),
     )?;
     let inputs = options.get_or("inputs", Vec::new())?;
-    let funded = fund(call, wallet, transaction, &options, rate, Some(inputs)).await?;
+    let payers = options.get_or("subtract_fee_from_outputs", Vec::new())?;
+    let funded = fund(
+        call,
+        wallet,
+        transaction,
+        &options,
+        (rate, payers),
+        Some(inputs),
+    )
+    .await?;
     finish(wallet, funded.transaction, &options).await
 }
 

@@ -44,6 +44,7 @@ impl Ledger {
                 derived.update_output(output);
             }
         }
+        psbt::drop_needless_transactions(target);
         keys
     }
 

@@ -17,7 +17,7 @@ use crate::json::Json;
 use crate::methods::unsigned_transaction;
 
 pub(super) async fn sendall(call: &Call, wallet: &mut Wallet) -> Result<Value> {
-    let options = Options::read(call, options::SEND_ALL)?;
+    let options = Options::read_current(call, options::SEND_ALL)?;
     let rate = FeeOptions::from_either(call, &options)?
         .choose(call, wallet, Code::INVALID_PARAMETER)
         .await?;

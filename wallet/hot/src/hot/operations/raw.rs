@@ -1,5 +1,7 @@
 //! Raw transactions: their fee bumps, funding, signing and sending.
 
+use std::collections::BTreeSet;
+
 use synod_wallet_core::{
     bdk_wallet::{KeychainKind, chain::BlockId},
     bitcoin::{OutPoint, Psbt, Transaction, TxIn, Txid, absolute::LockTime},
@@ -8,6 +10,7 @@ use synod_wallet_core::{
     references,
     wallet::{BuildError, Funded, RawCoin, RawFunding, RawTransaction, Wallet},
 };
+use synod_wallet_rules::witness::Custody;
 
 use crate::{
     explorer::Explorer,
@@ -157,6 +160,30 @@ impl HotWallet {
             paid.unsent = None;
         }
         Ok(paid)
+    }
+
+    /// Returns whether the network has lost a payment that was first made over JSON-RPC. Bitcoin Core's callers expect it to
+    /// stay out of the mempool, so that they can abandon it.
+    pub(in crate::hot) async fn is_left_to_json_rpc(
+        &self,
+        mut txid: Txid,
+    ) -> Result<bool, HotError> {
+        let locked = self.lock_undelivered(txid).await?;
+        if !locked.wallet().was_accepted(txid) {
+            return Ok(false);
+        }
+        let mut seen = BTreeSet::new();
+        while seen.insert(txid) {
+            txid = match self.request_of(txid).await?.purpose {
+                // A raw payment over REST names its transaction from before the funding.
+                Purpose::Raw(given) => return Ok(given == txid),
+                Purpose::External if self.custody == Custody::JsonRpc => {
+                    return Ok(self.requested_row(locked.wallet(), txid).await?.is_none());
+                }
+                purpose => purpose.bumped().unwrap_or(txid),
+            };
+        }
+        Ok(false)
     }
 
     /// Funds a raw transaction and reserves its change address, but not its coins.

@@ -20,6 +20,9 @@ use crate::{
     store::Ending,
 };
 
+const LEFT_TO_JSON_RPC: &str =
+    "it was made over JSON-RPC, which sends it again when the wallet is loaded";
+
 /// The result of one submission.
 enum Delivery {
     Accepted,
@@ -236,6 +239,11 @@ impl Deliveries<'_> {
                     self.requeue(&mut self.hot.lock_undelivered(txid).await?, transaction)
                         .await?;
                     Delivery::Deferred(refusal.to_string())
+                }
+                (None, Ok(_)) if !is_first && self.hot.is_left_to_json_rpc(txid).await? => {
+                    self.requeue(&mut self.hot.lock_undelivered(txid).await?, transaction)
+                        .await?;
+                    Delivery::Deferred(LEFT_TO_JSON_RPC.to_owned())
                 }
                 (None, Ok(_))
                     if !is_first && self.is_futile_claim(explorer, transaction).await? =>
