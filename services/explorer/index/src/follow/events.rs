@@ -43,7 +43,7 @@ pub(super) enum Change {
     Removed(Txid),
     /// A transaction left the mempool for another, whose event follows.
     Replaced(Txid),
-    /// Events were missed.
+    /// Events were missed, or may not tell what has become of the mempool.
     Unknown,
 }
 
@@ -123,7 +123,6 @@ async fn pass_on(
 fn update_of(event: &Event) -> NodeUpdate {
     let change = match event.kind {
         EventKind::BlockConnected { .. }
-        | EventKind::BlockDisconnected { .. }
         | EventKind::Reorg { .. }
         | EventKind::Finalized { .. } => Change::Chain,
         EventKind::Transaction { txid, .. } => Change::Added(event_txid(txid)),
@@ -132,7 +131,8 @@ fn update_of(event: &Event) -> NodeUpdate {
             RemovalReason::Replaced => Change::Replaced(event_txid(txid)),
             _ => Change::Removed(event_txid(txid)),
         },
-        EventKind::Resync { .. } => Change::Unknown,
+        // A block that the index never had takes none of its transactions out of the view.
+        EventKind::BlockDisconnected { .. } | EventKind::Resync { .. } => Change::Unknown,
     };
     NodeUpdate::Event(event.id, change)
 }
