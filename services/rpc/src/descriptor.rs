@@ -10,12 +10,12 @@ use std::sync::LazyLock;
 
 use bitcoin::key::{Secp256k1, TweakedPublicKey};
 use bitcoin::secp256k1::All;
-use bitcoin::{PrivateKey, ScriptBuf, psbt};
+use bitcoin::{PrivateKey, PublicKey, ScriptBuf, psbt};
 use miniscript::descriptor::checksum::desc_checksum;
 use miniscript::psbt::{PsbtInputExt, PsbtOutputExt};
 use miniscript::{AnalysisError, DefiniteDescriptorKey, DescriptorPublicKey};
 
-use self::key::{DerivedKey, Key};
+use self::key::Key;
 pub(crate) use self::key::{format_path, parse_private_key};
 use crate::error::{Code, Result, RpcError};
 use crate::json::{Json, parse_address, parse_hex};
@@ -52,10 +52,9 @@ struct Part {
 #[derive(Clone)]
 pub(crate) struct Derived {
     pub(crate) script: ScriptBuf,
-    /// How to spend it; `None` for `addr`, `raw` and `rawtr`.
-    pub(crate) solution: Option<miniscript::Descriptor<DefiniteDescriptorKey>>,
-    /// The private keys that the descriptor has for it.
-    pub(crate) keys: Vec<PrivateKey>,
+    /// Whether the miniscript crate knows how to spend it; not for `addr`, `raw` and `rawtr`.
+    pub(crate) has_solution: bool,
+    pub(crate) has_private_keys: bool,
     /// Whether it is a taproot script whose key path the descriptor can sign.
     pub(crate) signs_key_path: bool,
     body: String,
@@ -215,66 +214,87 @@ impl Descriptor {
         body
     }
 
-    /// Returns the script at an index, or those of `combo`: P2PK, P2PKH, and for a compressed key also P2WPKH
-    /// and P2SH-P2WPKH.
+    /// Returns the scripts at an index, with how they are spent.
     pub(crate) fn derive(&self, index: u32) -> Result<Vec<Derived>> {
-        let (body, derived) = self.derive_keys(index)?;
-        let keys: Vec<_> = derived.iter().filter_map(|key| key.private).collect();
-        let signs_key_path = matches!(outer_call(&body).0, "tr" | "rawtr")
-            && self.keys().next().is_some_and(Key::is_private);
-        let script = match (outer_call(&body), &derived[..], &self.fixed) {
-            (_, _, Some(script)) => script.clone(),
-            (("rawtr", _), [key], _) => ScriptBuf::new_p2tr_tweaked(
-                TweakedPublicKey::dangerous_assume_tweaked(key.public.inner.into()),
-            ),
-            (("combo", text), [key], _) => {
-                let mut bodies = vec![format!("pk({text})"), format!("pkh({text})")];
-                if key.public.compressed {
-                    bodies.extend([format!("wpkh({text})"), format!("sh(wpkh({text}))")]);
-                }
-                return bodies
-                    .iter()
-                    .map(|body| Derived::solve(body, &keys))
-                    .collect();
-            }
-            _ => {
-                let solved = with_stack(&body, || Derived::solve(&body, &keys))?;
-                return Ok(vec![Derived {
-                    signs_key_path,
-                    ..solved
-                }]);
-            }
-        };
-        Ok(vec![Derived {
-            script,
-            solution: None,
-            keys,
-            signs_key_path,
-            body,
-        }])
+        let keys = self.public_keys(index)?;
+        let scripts = self.scripts(&keys)?.into_iter().enumerate();
+        let described =
+            scripts.map(|(variant, script)| self.describe(index, &keys, variant, script));
+        Ok(described.collect())
     }
 
-    /// Returns the text with the keys at an index, and those keys.
-    fn derive_keys(&self, index: u32) -> Result<(String, Vec<DerivedKey>)> {
-        let (mut body, mut all) = (String::new(), Vec::new());
+    pub(crate) fn public_keys(&self, index: u32) -> Result<Vec<PublicKey>> {
+        self.keys().map(|key| key.public_key(index)).collect()
+    }
+
+    pub(crate) fn private_keys(&self, index: u32) -> impl Iterator<Item = PrivateKey> {
+        self.keys().filter_map(move |key| key.private_key(index))
+    }
+
+    /// Returns the script of the public keys at some index, or those of `combo`.
+    pub(crate) fn scripts(&self, keys: &[PublicKey]) -> Result<Vec<ScriptBuf>> {
+        if let Some(script) = &self.fixed {
+            return Ok(vec![script.clone()]);
+        }
+        // Speed: the miniscript crate creates a secp256k1 context for each key with an origin, and for each `tr`.
+        let script = |body: &String| match (outer_call(body), keys) {
+            (("rawtr", _), [key]) => Ok(ScriptBuf::new_p2tr_tweaked(
+                TweakedPublicKey::dangerous_assume_tweaked(key.inner.into()),
+            )),
+            (("tr", arguments), [key]) if !arguments.contains(',') => {
+                Ok(ScriptBuf::new_p2tr(&SECP, key.inner.into(), None))
+            }
+            _ => with_stack(body, || {
+                let plain = body.parse::<miniscript::Descriptor<PublicKey>>();
+                Ok(plain.map_err(invalid)?.script_pubkey())
+            }),
+        };
+        let bodies = self.bodies(keys, |_, public| public.to_string());
+        bodies.iter().map(script).collect()
+    }
+
+    /// Describes the script that has the position `variant` among the [`Self::scripts`] of the keys at an index.
+    pub(crate) fn describe(
+        &self,
+        index: u32,
+        keys: &[PublicKey],
+        variant: usize,
+        script: ScriptBuf,
+    ) -> Derived {
+        let mut bodies = self.bodies(keys, |key, public| key.with_origin(index, public));
+        let body = bodies.swap_remove(variant);
+        let function = outer_call(&body).0;
+        Derived {
+            script,
+            has_solution: self.is_solvable() && function != "rawtr",
+            has_private_keys: self.has_private_keys(),
+            signs_key_path: matches!(function, "tr" | "rawtr")
+                && self.keys().next().is_some_and(Key::is_private),
+            body,
+        }
+    }
+
+    /// Returns the text with the public keys at some index. `combo` becomes P2PK, P2PKH, and for a compressed key also
+    /// P2WPKH and P2SH-P2WPKH.
+    fn bodies(&self, keys: &[PublicKey], form: impl Fn(&Key, PublicKey) -> String) -> Vec<String> {
+        let (mut body, mut rest) = (String::new(), keys.iter().copied());
         for part in &self.parts {
-            let mut keys = part
-                .keys
-                .iter()
-                .map(|key| key.derive(index))
-                .collect::<Result<Vec<_>>>()?;
+            let mut listed = Vec::from_iter(part.keys.iter().zip(rest.by_ref()));
             if part.text.contains("sortedmulti") {
-                keys.sort_by(|left, right| left.hex.cmp(&right.hex));
+                listed.sort_by_cached_key(|(key, public)| key.hex(*public));
             }
             body += &part.text.replace("sortedmulti", "multi");
-            body += &keys
-                .iter()
-                .map(DerivedKey::text)
-                .collect::<Vec<_>>()
+            body += &Vec::from_iter(listed.into_iter().map(|(key, public)| form(key, public)))
                 .join(",");
-            all.extend(keys);
         }
-        Ok((body, all))
+        let (("combo", text), [key]) = (outer_call(&body), keys) else {
+            return vec![body];
+        };
+        let mut bodies = vec![format!("pk({text})"), format!("pkh({text})")];
+        if key.compressed {
+            bodies.extend([format!("wpkh({text})"), format!("sh(wpkh({text}))")]);
+        }
+        bodies
     }
 }
 
@@ -330,16 +350,13 @@ fn split_at_keys(body: &str) -> Result<Vec<Part>> {
 }
 
 impl Derived {
-    fn solve(body: &str, keys: &[PrivateKey]) -> Result<Self> {
-        let solution: miniscript::Descriptor<DefiniteDescriptorKey> =
-            body.parse().map_err(invalid)?;
-        Ok(Self {
-            script: solution.script_pubkey(),
-            solution: Some(solution),
-            keys: keys.to_vec(),
-            signs_key_path: false,
-            body: body.to_owned(),
-        })
+    /// Runs a function on how the script is spent, if that is known.
+    pub(crate) fn with_solution<T: Send>(
+        &self,
+        work: impl FnOnce(&miniscript::Descriptor<DefiniteDescriptorKey>) -> T + Send,
+    ) -> Option<T> {
+        let body = self.has_solution.then_some(&self.body)?;
+        with_stack(body, || Some(work(&body.parse().ok()?)))
     }
 
     /// Returns a descriptor of this script alone, with the origins of its keys.
@@ -349,23 +366,19 @@ impl Derived {
 
     /// Adds the scripts and key origins to an input that spends this script, unless it is final.
     pub(crate) fn update_input(&self, input: &mut psbt::Input) {
-        if let Some(solution) = &self.solution
-            && !crate::psbt::is_final(input)
-        {
-            with_stack(&self.body, || {
-                input.update_with_descriptor_unchecked(solution)
-            })
-            .expect("its keys are already derived");
+        if !crate::psbt::is_final(input) {
+            self.with_solution(|solution| {
+                let updated = input.update_with_descriptor_unchecked(solution);
+                updated.expect("its keys are already derived");
+            });
         }
     }
 
     /// Adds the scripts and key origins to an output that pays this script.
     pub(crate) fn update_output(&self, output: &mut psbt::Output) {
-        if let Some(solution) = &self.solution {
-            with_stack(&self.body, || {
-                output.update_with_descriptor_unchecked(solution)
-            })
-            .expect("its keys are already derived");
-        }
+        self.with_solution(|solution| {
+            let updated = output.update_with_descriptor_unchecked(solution);
+            updated.expect("its keys are already derived");
+        });
     }
 }

@@ -28,18 +28,9 @@ pub(super) struct Key {
 #[derive(Clone)]
 enum Material {
     Single(PublicKey, Option<PrivateKey>),
-    Private(Xpriv),
+    Private(Xpriv, Xpub),
     /// An error if the path has a hardened step. Such a descriptor is valid, but has no scripts.
     Public(Result<Xpub, bip32::Error>),
-}
-
-/// A key at one index.
-pub(super) struct DerivedKey {
-    pub(super) public: PublicKey,
-    pub(super) private: Option<PrivateKey>,
-    /// The public key as scripts have it.
-    pub(super) hex: String,
-    source: KeySource,
 }
 
 /// Parses a private key of the test networks in wallet import format.
@@ -113,43 +104,67 @@ impl Key {
     pub(super) fn is_private(&self) -> bool {
         matches!(
             self.material,
-            Material::Single(_, Some(_)) | Material::Private(_)
+            Material::Single(_, Some(_)) | Material::Private(..)
         )
     }
 
-    pub(super) fn derive(&self, index: u32) -> Result<DerivedKey> {
-        let steps = match self.wildcard {
-            Wildcard::None => Vec::new(),
-            Wildcard::Unhardened => vec![ChildNumber::from_normal_idx(index).map_err(invalid)?],
-            Wildcard::Hardened => vec![ChildNumber::from_hardened_idx(index).map_err(invalid)?],
+    fn step(&self, index: u32) -> Result<Option<ChildNumber>> {
+        let step = match self.wildcard {
+            Wildcard::None => return Ok(None),
+            Wildcard::Unhardened => ChildNumber::from_normal_idx(index),
+            Wildcard::Hardened => ChildNumber::from_hardened_idx(index),
         };
-        let (public, private) = match &self.material {
-            Material::Single(public, private) => (*public, *private),
-            Material::Private(parent) => {
-                let private = parent
-                    .derive_priv(&SECP, &steps)
-                    .map_err(invalid)?
-                    .to_priv();
-                (private.public_key(&SECP), Some(private))
+        step.map(Some).map_err(invalid)
+    }
+
+    pub(super) fn public_key(&self, index: u32) -> Result<PublicKey> {
+        let step = self.step(index)?;
+        let child = match &self.material {
+            Material::Single(public, _) => return Ok(*public),
+            Material::Private(parent, _) if self.wildcard == Wildcard::Hardened => parent
+                .derive_priv(&SECP, &step.as_slice())
+                .map(|child| Xpub::from_priv(&SECP, &child)),
+            Material::Private(_, parent) | Material::Public(Ok(parent)) => {
+                parent.derive_pub(&SECP, &step.as_slice())
             }
-            Material::Public(parent) => match parent
-                .clone()
-                .and_then(|parent| parent.derive_pub(&SECP, &steps))
-            {
-                Ok(child) => (PublicKey::new(child.public_key), None),
-                Err(bip32::Error::CannotDeriveFromHardenedKey) => {
-                    return Err(Code::INVALID_ADDRESS_OR_KEY
-                        .error("Cannot derive script without private keys"));
-                }
-                Err(error) => return Err(invalid(error)),
-            },
+            Material::Public(Err(error)) => Err(error.clone()),
         };
-        Ok(DerivedKey {
-            public,
-            private,
-            hex: format_key(public, self.is_x_only),
-            source: (self.source.0, self.source.1.extend(steps)),
-        })
+        match child {
+            Ok(child) => Ok(PublicKey::new(child.public_key)),
+            Err(bip32::Error::CannotDeriveFromHardenedKey) => {
+                Err(Code::INVALID_ADDRESS_OR_KEY.error("Cannot derive script without private keys"))
+            }
+            Err(error) => Err(invalid(error)),
+        }
+    }
+
+    pub(super) fn private_key(&self, index: u32) -> Option<PrivateKey> {
+        match (&self.material, self.step(index).ok()?) {
+            (Material::Single(_, private), _) => *private,
+            // Speed: `derive_priv` would compute the parent's public key twice.
+            (Material::Private(parent, public), Some(step)) if step.is_normal() => {
+                let (tweak, _) = public.ckd_pub_tweak(step).ok()?;
+                let secret = parent.private_key.add_tweak(&tweak.into()).ok()?;
+                Some(PrivateKey::new(secret, parent.network))
+            }
+            (Material::Private(parent, _), step) => {
+                Some(parent.derive_priv(&SECP, &step.as_slice()).ok()?.to_priv())
+            }
+            (Material::Public(_), _) => None,
+        }
+    }
+
+    /// Formats one of its public keys as scripts have it.
+    pub(super) fn hex(&self, public: PublicKey) -> String {
+        format_key(public, self.is_x_only)
+    }
+
+    /// Formats its public key at an index with the origin.
+    pub(super) fn with_origin(&self, index: u32, public: PublicKey) -> String {
+        let (fingerprint, path) = &self.source;
+        let path = path.extend(self.step(index).unwrap_or_default().as_slice());
+        let origin = format_path(&fingerprint.to_string(), &path);
+        format!("[{origin}]{}", self.hex(public))
     }
 }
 
@@ -171,7 +186,10 @@ impl Material {
             DescriptorPublicKey::XPub(key) if key.xkey.network == NetworkKind::Test => {
                 let path = &key.derivation_path;
                 let material = match extended {
-                    Some(root) => Self::Private(root.derive_priv(&SECP, path).map_err(invalid)?),
+                    Some(root) => {
+                        let parent = root.derive_priv(&SECP, path).map_err(invalid)?;
+                        Self::Private(parent, Xpub::from_priv(&SECP, &parent))
+                    }
                     None => Self::Public(key.xkey.derive_pub(&SECP, path)),
                 };
                 Ok((material, key.wildcard))
@@ -180,17 +198,5 @@ impl Material {
                 "a key is not valid on regtest; use a tpub or a tprv",
             )),
         }
-    }
-}
-
-impl DerivedKey {
-    /// Returns the key with its origin.
-    pub(super) fn text(&self) -> String {
-        let (fingerprint, path) = &self.source;
-        format!(
-            "[{}]{}",
-            format_path(&fingerprint.to_string(), path),
-            self.hex
-        )
     }
 }

@@ -141,7 +141,7 @@ fn apply_descriptors(psbt: &mut Psbt, descriptors: Vec<ScanObject>) -> Result<()
     let wanted: BTreeSet<_> = outputs.map(|output| output.script_pubkey.clone()).collect();
     let mut known = BTreeMap::new();
     visit_scripts(descriptors, |derived| {
-        if derived.solution.is_some() && wanted.contains(&derived.script) {
+        if derived.has_solution && wanted.contains(&derived.script) {
             known.insert(derived.script.clone(), derived);
         }
     })?;

@@ -7,8 +7,8 @@ use bitcoin::key::{Keypair, TapTweak};
 use bitcoin::psbt::{Input, PsbtSighashType};
 use bitcoin::sighash::{Prevouts, SighashCache};
 use bitcoin::{
-    EcdsaSighashType, PrivateKey, Psbt, TapLeafHash, TapSighashType, Transaction, TxOut, ecdsa,
-    taproot,
+    EcdsaSighashType, PrivateKey, Psbt, PublicKey, TapLeafHash, TapSighashType, Transaction, TxOut,
+    ecdsa, taproot,
 };
 
 use super::{Kind, Spend, is_final, prevouts, pushes};
@@ -81,20 +81,21 @@ fn agreed_sighash_type(input: &Input, requested: Option<u8>) -> Result<u8> {
 }
 
 /// Indexes keys by the forms in which a script names them: full or x-only, hashed or not.
-fn by_pushed_form(keys: &[PrivateKey]) -> BTreeMap<Vec<u8>, PrivateKey> {
+fn by_pushed_form(keys: &[PrivateKey]) -> BTreeMap<Vec<u8>, (PrivateKey, PublicKey)> {
     let mut indexed = BTreeMap::new();
     for key in keys {
-        let public = key.public_key(&SECP).to_bytes();
+        let pair = (*key, key.public_key(&SECP));
+        let public = pair.1.to_bytes();
         for form in [&public[..], &public[1..33]] {
-            indexed.insert(hash160::Hash::hash(form).to_byte_array().to_vec(), *key);
-            indexed.insert(form.to_vec(), *key);
+            indexed.insert(hash160::Hash::hash(form).to_byte_array().to_vec(), pair);
+            indexed.insert(form.to_vec(), pair);
         }
     }
     indexed
 }
 
 struct Signer<'a> {
-    keys: BTreeMap<Vec<u8>, PrivateKey>,
+    keys: BTreeMap<Vec<u8>, (PrivateKey, PublicKey)>,
     cache: SighashCache<&'a Transaction>,
     /// The known ones. A taproot input is signed only if these are all.
     prevouts: Vec<&'a TxOut>,
@@ -103,11 +104,11 @@ struct Signer<'a> {
 impl Signer<'_> {
     fn sign_ecdsa(&mut self, input: &mut Input, index: usize, spend: &Spend, flags: u8) {
         let sighash_type = EcdsaSighashType::from_consensus(flags.into());
-        for key in pushes(&spend.code).filter_map(|data| self.keys.get(data)) {
+        for (key, public) in pushes(&spend.code).filter_map(|data| self.keys.get(data)) {
             let message = spend.message(&mut self.cache, index, sighash_type);
             let signature = SECP.sign_ecdsa_low_r(&message, &key.inner);
             input.partial_sigs.insert(
-                key.public_key(&SECP),
+                *public,
                 ecdsa::Signature {
                     signature,
                     sighash_type,
@@ -117,7 +118,12 @@ impl Signer<'_> {
     }
 
     fn sign_taproot(&mut self, input: &mut Input, index: usize, spend: &Spend, flags: u8) {
-        let find = |data: &[u8]| Some(Keypair::from_secret_key(&SECP, &self.keys.get(data)?.inner));
+        let find = |data: &[u8]| {
+            Some(Keypair::from_secret_key(
+                &SECP,
+                &self.keys.get(data)?.0.inner,
+            ))
+        };
         let prevouts = Prevouts::All(&self.prevouts);
         let mut sign = |pair: &Keypair, leaf: Option<TapLeafHash>| {
             let sighash_type = TapSighashType::from_consensus_u8(flags).ok()?;

@@ -55,14 +55,13 @@ impl Wallet {
     pub(super) fn next_script(&self, number: usize) -> Result<ScriptBuf> {
         let keychain = &self.ledger.keychains.all[number];
         let scripts = if keychain.role.next < INDEX_END {
-            keychain.descriptor.derive(keychain.role.next)?
+            keychain.scripts(keychain.role.next)?
         } else {
             Vec::new()
         };
         scripts
             .into_iter()
             .next()
-            .map(|derived| derived.script)
             .ok_or_else(|| KEYPOOL_RAN_OUT.error("Error: Keypool ran out"))
     }
 

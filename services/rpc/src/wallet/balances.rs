@@ -171,11 +171,14 @@ pub(super) async fn listunspent(call: &Call, wallet: &mut Wallet) -> Result<Valu
     Ok(listed.into())
 }
 
-/// Returns the fields that the coins of a script share. This derives its keys.
+/// Returns the fields that the coins of a script share.
 fn describe_script(wallet: &Wallet, script: &Script) -> Value {
     let keychains = &wallet.ledger.keychains;
     let (derived, mut known) = (keychains.solve(script), Output::default());
-    if let Some(derived) = &derived {
+    if let Some(derived) = derived
+        .as_ref()
+        .filter(|_| script.is_p2sh() || script.is_p2wsh())
+    {
         derived.update_output(&mut known);
     }
     json!({

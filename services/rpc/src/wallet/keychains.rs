@@ -1,9 +1,10 @@
 //! A wallet's descriptors, and the scripts that it watches.
 
 use std::collections::HashMap;
+use std::collections::hash_map::Entry;
 use std::ops::Range;
 
-use bitcoin::{Script, ScriptBuf};
+use bitcoin::{PrivateKey, PublicKey, Script, ScriptBuf};
 use miniscript::descriptor::DescriptorType;
 
 use super::entry::Import;
@@ -26,6 +27,8 @@ pub(super) struct Keychain {
     satisfactions: Vec<Option<Satisfaction>>,
     /// The indexes that it has issued, or has seen paid, while it was an active receiving descriptor.
     receiving: Vec<Range<u32>>,
+    /// The public keys at each watched index. Private keys are derived for each signature.
+    keys: HashMap<u32, Box<[PublicKey]>>,
 }
 
 /// What signing adds to an input.
@@ -44,18 +47,31 @@ impl Satisfaction {
                 is_segwit: true,
             });
         }
-        let solution = derived.solution.as_ref()?;
-        // Our own signatures have a low R, and so one byte less than the estimate.
-        let saved = match solution.desc_type() {
-            _ if derived.keys.is_empty() => 0,
-            DescriptorType::Wpkh | DescriptorType::ShWpkh => 1,
-            DescriptorType::Pkh => 4,
-            _ => 0,
-        };
-        Some(Self {
-            weight: solution.max_weight_to_satisfy().ok()?.to_wu() - saved,
-            is_segwit: solution.desc_type().segwit_version().is_some(),
-        })
+        derived.with_solution(|solution| {
+            // Our own signatures have a low R, and so one byte less than the estimate.
+            let saved = match solution.desc_type() {
+                _ if !derived.has_private_keys => 0,
+                DescriptorType::Wpkh | DescriptorType::ShWpkh => 1,
+                DescriptorType::Pkh => 4,
+                _ => 0,
+            };
+            Some(Self {
+                weight: solution.max_weight_to_satisfy().ok()?.to_wu() - saved,
+                is_segwit: solution.desc_type().segwit_version().is_some(),
+            })
+        })?
+    }
+}
+
+impl Keychain {
+    /// Returns the scripts at an index.
+    pub(super) fn scripts(&self, index: u32) -> Result<Vec<ScriptBuf>> {
+        match self.keys.get(&index) {
+            Some(keys) => self.descriptor.scripts(keys),
+            None => self
+                .descriptor
+                .scripts(&self.descriptor.public_keys(index)?),
+        }
     }
 }
 
@@ -95,6 +111,7 @@ impl Keychains {
             address_type: address_type(&first),
             satisfactions: first.iter().map(Satisfaction::estimate).collect(),
             receiving: Vec::new(),
+            keys: HashMap::new(),
             descriptor,
             role,
         };
@@ -113,6 +130,7 @@ impl Keychains {
         match self.all.get_mut(number) {
             Some(old) => {
                 new.receiving = std::mem::take(&mut old.receiving);
+                new.keys = std::mem::take(&mut old.keys);
                 *old = new;
             }
             None => self.all.push(new),
@@ -147,23 +165,23 @@ impl Keychains {
                 WALLET_ERROR.error(format!("A wallet watches at most {MAX_SCRIPTS} scripts"))
             );
         }
+        let Keychain {
+            descriptor, keys, ..
+        } = &mut self.all[keychain];
         for index in indexes {
-            for (variant, derived) in self.all[keychain]
-                .descriptor
-                .derive(index)?
-                .into_iter()
-                .enumerate()
-            {
+            let Entry::Vacant(unwatched) = keys.entry(index) else {
+                continue;
+            };
+            let derived = descriptor.public_keys(index)?;
+            for (variant, script) in descriptor.scripts(&derived)?.into_iter().enumerate() {
                 let origin = Origin {
                     keychain,
                     index,
                     variant,
                 };
-                let origins = self.scripts.entry(derived.script).or_default();
-                if !origins.contains(&origin) {
-                    origins.push(origin);
-                }
+                self.scripts.entry(script).or_default().push(origin);
             }
+            unwatched.insert(derived.into());
         }
         Ok(())
     }
@@ -222,19 +240,24 @@ impl Keychains {
             .find_map(|origin| self.all[origin.keychain].satisfactions[origin.variant])
     }
 
-    /// Returns how a script is spent, with the keys of all descriptors that have it; `None` unless it is solvable.
+    /// Returns how a script is spent; `None` unless it is solvable.
     pub(super) fn solve(&self, script: &Script) -> Option<Derived> {
-        let solutions = self.origins(script).iter().filter_map(|origin| {
-            let descriptor = &self.all[origin.keychain].descriptor;
-            let scripts = descriptor
-                .derive(origin.index)
-                .ok()
+        self.origins(script).iter().find_map(|origin| {
+            let Keychain {
+                descriptor, keys, ..
+            } = &self.all[origin.keychain];
+            let keys = keys
+                .get(&origin.index)
                 .filter(|_| descriptor.is_solvable())?;
-            scripts.into_iter().nth(origin.variant)
-        });
-        solutions.reduce(|mut first, other| {
-            first.keys.extend(other.keys);
-            first
+            Some(descriptor.describe(origin.index, keys, origin.variant, script.to_owned()))
+        })
+    }
+
+    /// Derives the private keys of all descriptors that have a script.
+    pub(super) fn private_keys(&self, script: &Script) -> impl Iterator<Item = PrivateKey> {
+        self.origins(script).iter().flat_map(|origin| {
+            let descriptor = &self.all[origin.keychain].descriptor;
+            descriptor.private_keys(origin.index)
         })
     }
 }

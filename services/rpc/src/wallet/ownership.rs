@@ -50,8 +50,8 @@ impl Wallet {
         {
             if keychain.role.internal {
                 for index in keychain.role.range.start.max(*first)..keychain.role.next {
-                    let scripts = keychain.descriptor.derive(index)?;
-                    items.extend(scripts.iter().map(|derived| derived.script.to_hex_string()));
+                    let scripts = keychain.scripts(index)?;
+                    items.extend(scripts.iter().map(|script| script.to_hex_string()));
                 }
             }
         }

@@ -33,7 +33,7 @@ impl Ledger {
                 spent.and_then(|output| self.keychains.solve(&output.script_pubkey))
             {
                 derived.update_input(&mut target.inputs[index]);
-                keys.extend(derived.keys);
+                keys.extend(self.keychains.private_keys(&derived.script));
             }
             if let Some(previous) = self.get(outpoint.txid) {
                 psbt::set_previous(target, index, previous.transaction.clone());
@@ -50,6 +50,15 @@ impl Ledger {
 
     /// Returns the wallet's keys at the indexes that the inputs name, so that it signs for a multisig wallet that has its keys.
     fn cosigning_keys(&self, target: &Psbt) -> Vec<PrivateKey> {
+        let has_all_keys = |index| {
+            psbt::prevout(target, index).is_some_and(|output| {
+                let mut parents = self.keychains.parents(&output.script_pubkey);
+                parents.any(|parent| parent.descriptor.has_all_private_keys())
+            })
+        };
+        if (0..target.inputs.len()).all(has_all_keys) {
+            return Vec::new();
+        }
         let mut indexes = BTreeSet::from([0]);
         for input in &target.inputs {
             let taproot = input.tap_key_origins.values().map(|(_, origin)| origin);
@@ -73,11 +82,8 @@ impl Ledger {
             } else {
                 1
             };
-            let scripts = indexes
-                .iter()
-                .take(count)
-                .filter_map(|index| descriptor.derive(*index).ok()?.pop());
-            keys.extend(scripts.flat_map(|derived| derived.keys));
+            let tried = indexes.iter().take(count);
+            keys.extend(tried.flat_map(|index| descriptor.private_keys(*index)));
         }
         keys
     }
@@ -177,8 +183,8 @@ pub(super) async fn signmessage(call: &Call, wallet: &mut Wallet) -> Result<Valu
     let key = wallet
         .ledger
         .keychains
-        .solve(&script)
-        .and_then(|mut derived| derived.keys.pop())
+        .private_keys(&script)
+        .next()
         .ok_or_else(|| WALLET_ERROR.error("Private key not available"))?;
     Ok(sign_message(&key, &message).into())
 }
