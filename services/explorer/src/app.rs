@@ -281,7 +281,11 @@ impl ServerContext {
         let serving = stop.subscribe();
         let attached = self.config.handle.attach(&explorer);
         let server = self.serve(listener, Self::main, &explorer);
+        let awaited = self.config.main_waits_for_index.then_some(explorer);
         tokio::spawn(async move {
+            if let Some(explorer) = awaited {
+                explorer.first_catch_up().await;
+            }
             let served = server.await;
             drop((attached, serving));
             served

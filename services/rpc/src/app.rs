@@ -83,7 +83,7 @@ async fn serve_and_publish(
     tokio::select! {
         served = serve(listener, router, shutdown, limits) => Ok(served?),
         never = publishing => match never {},
-        never = crate::wallet::follow_node(&context) => match never {},
+        never = crate::wallet::follow_node(&context, config.may_have_wallets) => match never {},
         never = check_node(&config.node, health.check("node"), &is_closed) => match never {},
     }
 }

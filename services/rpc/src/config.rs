@@ -25,6 +25,8 @@ pub struct Config {
     pub node: NodeClient,
     /// The wallet service; without it the wallet methods are not found.
     pub wallet: Option<WalletClient>,
+    /// Whether the wallet service is asked at startup for its loaded wallets.
+    pub may_have_wallets: bool,
     /// The defaults of the wallet methods.
     pub wallet_settings: WalletSettings,
     /// The rates of `settxfee`; a clone from an earlier run continues them.
@@ -63,6 +65,7 @@ impl Config {
         Self {
             node,
             wallet: None,
+            may_have_wallets: true,
             wallet_settings: WalletSettings::default(),
             fixed_fee_rates: FixedFeeRates::default(),
             wallet_notifier: None,

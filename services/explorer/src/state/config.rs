@@ -68,6 +68,8 @@ pub struct ExplorerConfig {
     pub max_scan_keys: usize,
     /// True to accept connections to the bare Esplora API only once the index has reached the node's tip.
     pub esplora_waits_for_index: bool,
+    /// The same for the main listener.
+    pub main_waits_for_index: bool,
     /// The settings of the Electrum listener.
     pub electrum: ElectrumConfig,
     /// Reads the clock of the process, if the node shares it; otherwise the node is asked for the time.
@@ -131,6 +133,7 @@ impl ExplorerConfig {
             catch_up_timeout: CATCH_UP_TIMEOUT,
             max_scan_keys: MAX_SCAN_KEYS,
             esplora_waits_for_index: false,
+            main_waits_for_index: false,
             electrum: ElectrumConfig::default(),
             process_clock: None,
             handle: ExplorerHandle::default(),

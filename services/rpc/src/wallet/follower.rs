@@ -164,11 +164,11 @@ pub(crate) async fn update_wallets(context: &Context) {
 }
 
 /// Opens the wallets that are loaded at startup, and follows the node between calls.
-pub(crate) async fn follow_node(context: &Context) -> Infallible {
+pub(crate) async fn follow_node(context: &Context, may_have_wallets: bool) -> Infallible {
     let Some(client) = &context.wallet else {
         return std::future::pending().await;
     };
-    let mut has_started = false;
+    let mut has_started = !may_have_wallets;
     loop {
         has_started = has_started || open_loaded(context, client).await.is_ok();
         tokio::time::sleep(INTERVAL).await;

@@ -1,6 +1,8 @@
-//! The services of `bitcoind`, as tasks.
+//! The services of `bitcoind`, as tasks. The explorer and the wallet service start at their first connection, unless they have
+//! stored data that may give them work, such as webhooks and unsent payments.
 
 use std::net::Ipv4Addr;
+use std::os::fd::AsFd as _;
 use std::path::Path;
 use std::time::Duration;
 
@@ -10,7 +12,7 @@ use synod_explorer::{ExplorerConfig, Listeners};
 use synod_node::NodeConfig;
 use synod_service::{DataDir, Shutdown, Token, bind};
 use synod_wallet_service::{self as wallet_service, Wallets};
-use tokio::net::TcpListener;
+use tokio::net::{TcpListener, TcpStream};
 
 use super::layout::Layout;
 use super::{addresses, settings, tip_log};
@@ -54,7 +56,8 @@ impl Services {
         let mut config = synod_rpc::Config::new(node);
         if options.flag("disablewallet") != Some(true) {
             let data = layout.create_wallets()?;
-            config.wallet = Some(self.start_wallets(options, &explorer, data).await?);
+            self.start_wallets(options, &explorer, data, &mut config)
+                .await?;
         }
         (config.wallet_settings, config.credentials) = (wallet_settings, credentials);
         (config.allowed_clients, config.zmq) = (Some(allowed_clients), zmq);
@@ -119,13 +122,18 @@ impl Services {
         data: &DataDir,
     ) -> Result<ExplorerClient> {
         let (main, url) = free_port().await?;
-        let config = ExplorerConfig::new(node.root(), data.join("explorer"));
-        let listeners = Listeners {
-            main,
-            esplora_root: None,
-            electrum: None,
-        };
-        self.spawn("explorer", |stop| async {
+        let mut config = ExplorerConfig::new(node.root(), data.join("explorer"));
+        config.main_waits_for_index = true;
+        let is_unused = !config.data.exists();
+        self.spawn("explorer", |stop| async move {
+            let Some(main) = when_needed(main, is_unused, &stop).await? else {
+                return Ok(());
+            };
+            let listeners = Listeners {
+                main,
+                esplora_root: None,
+                electrum: None,
+            };
             Ok(synod_explorer::run(config, listeners, stop).await?)
         });
         tracing::info!("Explorer on {url}");
@@ -137,7 +145,8 @@ impl Services {
         options: &Options,
         explorer: &ExplorerClient,
         data: &Path,
-    ) -> Result<WalletClient> {
+        rpc: &mut synod_rpc::Config,
+    ) -> Result<()> {
         let (listener, url) = free_port().await?;
         let mut config = wallet_service::Config::new(data.join("wallets"), data.to_owned());
         config.explorer = format!("{}/api", explorer.root());
@@ -146,8 +155,13 @@ impl Services {
         synod_wallet::network::copies::accept_databases(&data.join("wallets"))?;
         let wallets = wallet_service::open_wallets(&config).await?;
         load_wallets(options, &wallets).await?;
+        let is_unused =
+            wallets.names().await?.is_empty() && wallets.test_wallets().await.is_empty();
         let explorer = explorer.clone();
         self.spawn("wallet service", |stop| async move {
+            let Some(listener) = when_needed(listener, is_unused, &stop).await? else {
+                return Ok(());
+            };
             // Wallet calls wait in the listener's queue meanwhile.
             tokio::select! {
                 () = until_ready(&explorer) => {}
@@ -156,7 +170,9 @@ impl Services {
             Ok(wallet_service::run(&config, wallets, listener, stop).await?)
         });
         tracing::info!("Wallet service on {url}");
-        Ok(WalletClient::new(&url)?.with_token(token.reveal())?)
+        rpc.wallet = Some(WalletClient::new(&url)?.with_token(token.reveal())?);
+        rpc.may_have_wallets = !is_unused;
+        Ok(())
     }
 
     fn spawn<F>(&mut self, name: &'static str, run: impl FnOnce(Shutdown) -> F)
@@ -205,6 +221,24 @@ async fn load_wallets(options: &Options, wallets: &Wallets) -> Result<()> {
         }
     }
     Ok(())
+}
+
+/// Returns a listener at once, or for an unused service when a connection waits in its queue; `None` if it is stopped before.
+async fn when_needed(
+    listener: TcpListener,
+    is_unused: bool,
+    stop: &Shutdown,
+) -> Result<Option<TcpListener>> {
+    if !is_unused {
+        return Ok(Some(listener));
+    }
+    // Tokio's listener can only accept. A listening socket is readable while a connection waits, which a stream can observe.
+    let queue = TcpStream::from_std(listener.as_fd().try_clone_to_owned()?.into())?;
+    tokio::select! {
+        connected = queue.readable() => connected?,
+        () = stop.stopping() => return Ok(None),
+    }
+    Ok(Some(listener))
 }
 
 async fn free_port() -> Result<(TcpListener, String)> {
