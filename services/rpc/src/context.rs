@@ -1,7 +1,6 @@
 //! What all calls share.
 
 use std::net::{IpAddr, SocketAddr};
-use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bitcoin::bip158::FilterHeader;
@@ -31,7 +30,7 @@ pub(crate) struct Context {
     pub(crate) wallet_settings: WalletSettings,
     pub(crate) fixed_fee_rates: FixedFeeRates,
     pub(crate) wallet_notifier: Option<Notifier>,
-    pub(crate) open_wallets: Arc<tokio::sync::Mutex<OpenWallets>>,
+    pub(crate) open_wallets: tokio::sync::Mutex<OpenWallets>,
     pub(crate) control: Option<ControlClient>,
     /// What is published where.
     pub(crate) zmq: Vec<(ZmqTopic, SocketAddr)>,
@@ -67,7 +66,7 @@ impl Context {
             wallet_settings: config.wallet_settings.clone(),
             fixed_fee_rates: config.fixed_fee_rates.clone(),
             wallet_notifier: config.wallet_notifier.clone(),
-            open_wallets: Arc::default(),
+            open_wallets: tokio::sync::Mutex::default(),
             control: config.control.clone(),
             zmq,
             zmq_position: watch::Sender::new(0),

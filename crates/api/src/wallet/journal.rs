@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use utoipa::ToSchema;
 
+use super::raw::TestWallet;
 use crate::{HashHex, HexBytes};
 
 /// The `type` of a test wallet that is created without keys.
@@ -68,6 +69,9 @@ pub struct SharedWalletState {
     pub labels: BTreeMap<String, String>,
     /// The account's coins that are frozen or reserved by a payment, as `TXID:VOUT`.
     pub locked: Vec<String>,
+    /// All test wallets that are loaded, which saves listing them.
+    #[serde(default)]
+    pub loaded_wallets: Vec<TestWallet>,
 }
 
 /// Broadcasts a signed transaction between the account's own payments: `PUT /v1/test-wallets/{name}/transactions/{txid}`.

@@ -16,6 +16,14 @@ pub(super) struct Coin<'a> {
     pub(super) is_immature: bool,
 }
 
+/// What a [`Coin`] keeps while the chain grows.
+pub(super) struct Unspent {
+    /// The position of its transaction among the wallet's.
+    position: usize,
+    vout: u32,
+    is_trusted: bool,
+}
+
 /// Returns the value of outputs in satoshis.
 pub(super) fn total<'a>(outputs: impl IntoIterator<Item = &'a TxOut>) -> i64 {
     let values = outputs
@@ -116,24 +124,37 @@ impl Ledger {
 
     /// Returns the unspent outputs, oldest first.
     pub(super) fn coins(&self) -> Vec<Coin<'_>> {
-        let mut coins = Vec::new();
-        for record in &self.records {
+        let unspent = self.unspent.get_or_init(|| self.find_unspent());
+        let coins = unspent.iter().map(|unspent| {
+            let record = &self.records[unspent.position];
+            Coin {
+                outpoint: OutPoint::new(record.txid, unspent.vout),
+                output: &record.transaction.output[unspent.vout as usize],
+                confirmations: self.confirmations(record),
+                is_trusted: unspent.is_trusted,
+                is_immature: self.is_immature(record),
+            }
+        });
+        coins.collect()
+    }
+
+    fn find_unspent(&self) -> Vec<Unspent> {
+        let mut unspent = Vec::new();
+        for (position, record) in self.records.iter().enumerate() {
             if record.confirmed.is_none() && !self.mempool.contains_key(&record.txid) {
                 continue;
             }
             for (vout, output) in (0..).zip(&record.transaction.output) {
                 let outpoint = OutPoint::new(record.txid, vout);
                 if self.keychains.contains(&output.script_pubkey) && !self.is_spent(outpoint) {
-                    coins.push(Coin {
-                        outpoint,
-                        output,
-                        confirmations: self.confirmations(record),
+                    unspent.push(Unspent {
+                        position,
+                        vout,
                         is_trusted: self.is_trusted(record),
-                        is_immature: self.is_immature(record),
                     });
                 }
             }
         }
-        coins
+        unspent
     }
 }

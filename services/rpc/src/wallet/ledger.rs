@@ -1,6 +1,7 @@
 //! The state of a wallet, as the entries of its journal build it. No I/O happens here.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::sync::OnceLock;
 
 use bitcoin::{Block, BlockHash, OutPoint, Transaction, Txid};
 use serde_json::{Value, json};
@@ -8,6 +9,7 @@ use synod_api::node::mempool_lookup::DetailedEntry;
 
 use super::WALLET_ERROR;
 use super::account::CHANGE;
+use super::coins::Unspent;
 use super::entry::{BlockId, Entry, Flags, Note, VERSION};
 use super::keychains::Keychains;
 use crate::error::Result;
@@ -50,6 +52,8 @@ pub(super) struct Ledger {
     pub(super) mempool: HashMap<Txid, DetailedEntry>,
     /// The mempool's transactions that conflict with each transaction or an ancestor. Not stored.
     pub(super) mempool_conflicts: HashMap<Txid, BTreeSet<Txid>>,
+    /// The result of walking all transactions. Each entry, and each change of `mempool` or its conflicts, discards it.
+    pub(super) unspent: OnceLock<Vec<Unspent>>,
     /// The entries that are applied but not yet in the journal.
     pub(super) unsaved: Vec<Value>,
     /// The changed transactions, each with its block then, that `-walletnotify` has yet to report.
@@ -66,6 +70,7 @@ impl Ledger {
     }
 
     pub(super) fn apply(&mut self, entry: Entry) -> Result<()> {
+        self.unspent.take();
         match entry {
             Entry::Created {
                 version: VERSION,
@@ -245,6 +250,7 @@ impl Ledger {
     /// Records a transaction that the mempool has accepted.
     pub(super) fn scan_unconfirmed(&mut self, transaction: &Transaction, now: u64) -> Result<()> {
         for txid in self.with_descendants(self.direct_conflicts(transaction)) {
+            self.unspent.take();
             self.mempool_conflicts
                 .entry(txid)
                 .or_default()

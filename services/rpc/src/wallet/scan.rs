@@ -201,6 +201,9 @@ impl Ledger {
                 mempool.insert(typed_hash::<Txid>(found.entry.txid), found);
             }
         }
+        if !(mempool.is_empty() && self.mempool.is_empty() && self.mempool_conflicts.is_empty()) {
+            self.unspent.take();
+        }
         self.mempool_conflicts.retain(|_, conflicts| {
             conflicts.retain(|txid| mempool.contains_key(txid));
             !conflicts.is_empty()

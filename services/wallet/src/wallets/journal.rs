@@ -46,7 +46,12 @@ impl Wallets {
     }
 
     pub(crate) async fn journal_end(&self, name: &str) -> Result<u64, WalletsError> {
-        self.append_journal(name, AppendJournal::default()).await
+        self.test_account(name).await?;
+        // Speed: every wallet call asks this, and the length needs neither the lock nor another thread.
+        match self.journal_file(name).metadata() {
+            Ok(metadata) => Ok(metadata.len()),
+            Err(_) => self.append_journal(name, AppendJournal::default()).await,
+        }
     }
 
     pub(super) fn journal_file(&self, name: &str) -> PathBuf {

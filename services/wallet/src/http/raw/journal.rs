@@ -128,6 +128,8 @@ pub(super) async fn sync(
 ) -> Result<Json<SharedWalletState>, ApiError> {
     let mut shared = SharedWalletState::default();
     shared.journal_end = state.wallets.journal_end(&name).await?;
+    shared.loaded_wallets = state.wallets.test_wallets().await;
+    shared.loaded_wallets.retain(|wallet| wallet.loaded);
     if let Some(account) = state.wallets.test_account(&name).await? {
         let wanted = Revealed {
             external: body.receiving,
