@@ -84,6 +84,7 @@ async fn serve_and_publish(
         served = serve(listener, router, shutdown, limits) => Ok(served?),
         never = publishing => match never {},
         never = crate::wallet::follow_node(&context, config.may_have_wallets) => match never {},
+        never = crate::wallet::hand_over(&context, config.handovers) => match never {},
         never = check_node(&config.node, health.check("node"), &is_closed) => match never {},
     }
 }

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use synod_api::wallet::journal::HandoverRequest;
 use synod_api::{ControlClient, NodeClient, WalletClient};
 use synod_service::Shutdown;
 use synod_service::config::HttpSettings;
@@ -27,6 +28,8 @@ pub struct Config {
     pub wallet: Option<WalletClient>,
     /// Whether the wallet service is asked at startup for its loaded wallets.
     pub may_have_wallets: bool,
+    /// The requests of a wallet service in this process that attaches accounts on demand.
+    pub handovers: Option<tokio::sync::mpsc::Receiver<HandoverRequest>>,
     /// The defaults of the wallet methods.
     pub wallet_settings: WalletSettings,
     /// The rates of `settxfee`; a clone from an earlier run continues them.
@@ -66,6 +69,7 @@ impl Config {
             node,
             wallet: None,
             may_have_wallets: true,
+            handovers: None,
             wallet_settings: WalletSettings::default(),
             fixed_fee_rates: FixedFeeRates::default(),
             wallet_notifier: None,

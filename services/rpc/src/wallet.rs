@@ -16,6 +16,7 @@ mod fees;
 mod follower;
 mod funding;
 pub(crate) mod fuzz;
+mod handover;
 mod history;
 mod keychains;
 mod labels;
@@ -40,6 +41,7 @@ use synod_api::{ClientError, HashHex, WalletClient};
 
 pub use fees::FixedFeeRates;
 pub(crate) use follower::{OpenWallets, follow_node, update_wallets};
+pub(crate) use handover::hand_over;
 pub use settings::{AddressType, WalletSettings};
 
 use crate::call::Call;

@@ -43,6 +43,13 @@ async fn authorize(
     request.extensions_mut().insert(Arc::clone(&wallets));
     let Err(refusal) = operator.check(request.headers()) else {
         request.extensions_mut().insert(Caller::Operator);
+        // A wallet with tokens has its account already.
+        if wallets.handovers.is_some() && route.as_str().starts_with("/v1/wallets") {
+            let name = wallet_name(&mut request).await;
+            if name.is_some() || request.method().is_safe() {
+                wallets.attach_accounts(name.as_deref()).await?;
+            }
+        }
         return Ok(next.run(request).await);
     };
     let secret = bearer(request.headers()).to_vec();

@@ -88,6 +88,11 @@ async fn sync_rounds(
     let mut shown: Option<String> = None;
     let mut renewals = wallets.renewals.requested.subscribe();
     sync.pass();
+    if wallets.handovers.is_some() {
+        // The first request would start the explorer of this process.
+        upstream.pass();
+        let _ = wallets.has_opened.subscribe().wait_for(|it| *it).await;
+    }
     loop {
         let requested = *renewals.borrow_and_update();
         let is_awaited = requested > *wallets.renewals.served.borrow();

@@ -47,6 +47,7 @@ use axum::{
     Router,
     middleware::{from_fn, from_fn_with_state},
 };
+use synod_api::wallet::journal::HandoverRequest;
 use synod_service::{
     AccessPolicy, App, Health, Limits, Metrics, RequestFaults, ServiceFuture, Shutdown, Token,
     serve,
@@ -103,6 +104,8 @@ pub struct Config {
     pub clock: Clock,
     /// The requests that a test makes fail; only under `synod up --test`.
     pub faults: Option<RequestFaults>,
+    /// The JSON-RPC service of this process. With it, a new test wallet gets its account when REST first asks for that.
+    pub handovers: Option<tokio::sync::mpsc::Sender<HandoverRequest>>,
 }
 
 /// The options of a local network that concern its wallets.
@@ -135,6 +138,7 @@ impl Config {
             limits: Limits::default(),
             clock: Clock::system(),
             faults: None,
+            handovers: None,
         }
     }
 }
@@ -228,6 +232,7 @@ async fn open_and_unlock(config: &Config) -> Result<Arc<Wallets>, ServiceError> 
     );
     wallets.follows_network = config.follows_network;
     wallets.local_network = config.local_network;
+    wallets.handovers.clone_from(&config.handovers);
     let wallets = Arc::new(wallets);
     wallets.finish_moves();
     wallets.open_test_wallets().await?;

@@ -35,6 +35,7 @@ use std::{
     time::{Duration, Instant},
 };
 
+use synod_api::wallet::journal::HandoverRequest;
 use synod_service::{RateLimiter, Shutdown};
 use synod_wallet_core::{
     contract::ContractFile,
@@ -52,7 +53,7 @@ use synod_wallet_offline::{
     exit::Exit,
     home::{Home, WalletKind, WalletName},
 };
-use tokio::sync::{Mutex, RwLock, Semaphore, watch};
+use tokio::sync::{Mutex, RwLock, Semaphore, mpsc, watch};
 use zeroize::Zeroizing;
 
 use self::{
@@ -111,6 +112,10 @@ pub struct Wallets {
     pub(crate) renewals: steps::Renewals,
     /// Locked before `name_locks`.
     test_wallets: Mutex<test_wallets::TestWallets>,
+    /// See [`crate::Config::handovers`].
+    pub(crate) handovers: Option<mpsc::Sender<HandoverRequest>>,
+    /// Whether any wallet has been opened.
+    pub(crate) has_opened: watch::Sender<bool>,
 }
 
 impl Wallets {
@@ -137,6 +142,8 @@ impl Wallets {
             is_in_step: watch::Sender::new(false),
             renewals: steps::Renewals::default(),
             test_wallets: Mutex::default(),
+            handovers: None,
+            has_opened: watch::Sender::new(false),
         }
     }
 
@@ -454,6 +461,7 @@ impl Wallets {
         if has_new_keys {
             wallet.lock_in_time();
         }
+        self.has_opened.send_replace(true);
         Ok(wallet)
     }
 }

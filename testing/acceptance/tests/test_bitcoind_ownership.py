@@ -4,7 +4,7 @@ import pytest
 
 from drop_in import bitcoind
 from network import SOMEBODY, wait_for
-from test_bitcoind_wallet import coins, funded, mine, miner, refused, sat, spend, wallet_service
+from test_bitcoind_wallet import attached, coins, funded, mine, miner, refused, sat, spend, wallet_service
 
 
 @pytest.fixture(scope="module")
@@ -30,7 +30,7 @@ def reload(wallet):
 
 
 def with_coins(node, *kinds):
-    wallet = funded(node)
+    wallet = attached(funded(node))
     node.wallet("miner").sendmany("", {wallet.getnewaddress("", kind): 1 for kind in kinds})
     mine(node)
     return wallet
@@ -59,7 +59,7 @@ def test_change_of_a_raw_transaction_is_not_a_deposit(node):
 
 
 def test_a_payment_that_waits_for_its_lock_time_holds_its_coins_and_is_sent(node):
-    wallet = funded(node, 1)
+    wallet = attached(funded(node, 1))
     txid = wallet.send({SOMEBODY: 0.1}, locktime=node.getblockcount() + 1)["txid"]
     assert shown(wallet, txid) == ("outgoing", sat(0.1), "unsent")
     assert rest(wallet, "GET", "balance").json["spendable_sat"] == 0
@@ -69,7 +69,7 @@ def test_a_payment_that_waits_for_its_lock_time_holds_its_coins_and_is_sent(node
 
 
 def test_a_payment_that_is_abandoned_over_rest_is_not_sent_again(node):
-    wallet = funded(node, 1)
+    wallet = attached(funded(node, 1))
     txid = wallet.send({SOMEBODY: 0.1}, locktime=node.getblockcount() + 1)["txid"]
     assert rest(wallet, "DELETE", f"payments/{txid}").status == 204
     mine(node)
@@ -79,7 +79,7 @@ def test_a_payment_that_is_abandoned_over_rest_is_not_sent_again(node):
 
 
 def test_the_coin_of_a_psbt_is_not_reported_as_unlocked(node):
-    wallet = funded(node, 1)
+    wallet = attached(funded(node, 1))
     held = coins(wallet)
     assert rest(wallet, "POST", "psbts", {"recipients": [{"address": SOMEBODY, "amount_sat": 100_000}]}).status == 201
     assert wallet.listlockunspent() == held
@@ -103,7 +103,7 @@ def test_a_lock_ends_when_its_coin_is_spent(node, kind):
 
 
 def test_a_lock_that_is_ended_over_rest_is_in_no_backup(node, tmp_path):
-    wallet = funded(node, 1)
+    wallet = attached(funded(node, 1))
     [coin] = coins(wallet)
     wallet.lockunspent(False, [coin])
     assert rest(wallet, "POST", "coins/unfreeze", {"coins": ["{txid}:{vout}".format(**coin)]}).status == 204
@@ -113,7 +113,7 @@ def test_a_lock_that_is_ended_over_rest_is_in_no_backup(node, tmp_path):
 
 
 def test_the_sync_returns_only_the_labels_that_it_names(node):
-    wallet = node.new_wallet("labels")
+    wallet = attached(node.new_wallet("labels"))
     rent, food = wallet.getnewaddress("rent"), wallet.getnewaddress("food")
     for query, expected in [("", {rent: "rent", food: "food"}), ("?labels=", {}), (f"?labels={SOMEBODY},{rent}", {rent: "rent"})]:
         assert wallet_service(node, "POST", f"test-wallets/labels/sync{query}", {"receiving": 0, "change": 0}).json["labels"] == expected
@@ -139,7 +139,7 @@ def test_a_deposit_beyond_the_keypool_is_notified(tmp_path):
 
 
 def test_a_payment_that_waits_for_its_lock_time_can_be_bumped(node):
-    wallet = funded(node, 1)
+    wallet = attached(funded(node, 1))
     first = wallet.send({SOMEBODY: 0.1}, locktime=node.getblockcount() + 1)["txid"]
     second = wallet.bumpfee(first)["txid"]
     mine(node)
@@ -148,7 +148,7 @@ def test_a_payment_that_waits_for_its_lock_time_can_be_bumped(node):
 
 
 def test_a_waiting_payment_gives_way_only_to_a_payment_that_is_accepted(node):
-    wallet = funded(node, 1)
+    wallet = attached(funded(node, 1))
     inputs = coins(wallet)
     first = wallet.send({SOMEBODY: 0.1}, locktime=9999)["txid"]
     with refused("-4 The transaction was rejected"):
@@ -160,7 +160,7 @@ def test_a_waiting_payment_gives_way_only_to_a_payment_that_is_accepted(node):
 
 
 def test_a_waiting_payment_does_not_replace_one_in_the_mempool(node):
-    wallet = funded(node, 1)
+    wallet = attached(funded(node, 1))
     inputs = coins(wallet)
     wallet.send({SOMEBODY: 0.1}, locktime=9999)
     sent = spend(wallet, inputs, {SOMEBODY: 0.9999})
@@ -170,7 +170,7 @@ def test_a_waiting_payment_does_not_replace_one_in_the_mempool(node):
 
 
 def test_a_transfer_between_the_account_and_another_descriptor_is_internal(node):
-    wallet = funded(node, 1)
+    wallet = attached(funded(node, 1))
     for kind in "bech32m", "bech32":
         txid = wallet.sendall([wallet.getnewaddress("", kind)])["txid"]
         assert shown(wallet, txid)[0] == "internal", kind

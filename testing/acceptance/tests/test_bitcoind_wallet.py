@@ -61,6 +61,12 @@ def wallet_service(node, method, path, body=None, token=None):
     return request(method, f"{url}/v1/{path}", body, bearer(token or file.read_text().strip()))
 
 
+def attached(wallet):
+    """Makes REST ask for the wallet's account."""
+    assert wallet_service(wallet, "GET", f"wallets/{wallet.getwalletinfo()['walletname']}").status == 200
+    return wallet
+
+
 def cli(node, wallet, *arguments):
     words = [word if isinstance(word, str) else json.dumps(word) for word in arguments]
     options = ["-regtest", f"-datadir={node.folder}", f"-rpcport={node.port}", *([f"-rpcwallet={wallet}"] if wallet else [])]
@@ -254,7 +260,7 @@ def test_rest_and_json_rpc_share_an_account_without_replacing_payments(node):
 
 
 def test_payments_and_fee_bumps_of_either_interface_show_in_the_other(node):
-    wallet = funded(node, 1)
+    wallet = attached(funded(node, 1))
     path = f"wallets/{wallet.getwalletinfo()['walletname']}"
     first = wallet.sendtoaddress(SOMEBODY, 0.1, "March")
     second = wallet.bumpfee(first)["txid"]
@@ -313,7 +319,7 @@ def test_a_wallet_without_a_journal_keeps_its_history_labels_and_locks(node):
         listed = {item["txid"]: item | {"time": 0, "timereceived": 0} for item in wallet.listtransactions()}
         return listed, wallet.listlockunspent(), wallet.listunspent(0), wallet.getbalances()
 
-    wallet = node.new_wallet("released")
+    wallet = attached(node.new_wallet("released"))
     node.wallet("miner").sendtoaddress(wallet.getnewaddress("rent"), 1)
     mine(node)
     wallet.bumpfee(wallet.sendtoaddress(SOMEBODY, 0.1, "March"))

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use tokio::sync::oneshot;
 use utoipa::ToSchema;
 
 use super::raw::TestWallet;
@@ -72,6 +73,31 @@ pub struct SharedWalletState {
     /// All test wallets that are loaded, which saves listing them.
     #[serde(default)]
     pub loaded_wallets: Vec<TestWallet>,
+    /// True in the program `bitcoind` until REST first asks for the account. The journal has all of its state until then.
+    #[serde(default)]
+    pub detached: bool,
+}
+
+/// Asks the JSON-RPC service of the same process for what it holds of a wallet's detached account (ADR 24).
+pub type HandoverRequest = (TestWallet, oneshot::Sender<Result<Handover, String>>);
+
+/// What an account must know when it is attached, and cannot learn from the chain.
+#[derive(Debug)]
+pub struct Handover {
+    /// The addresses that were issued.
+    pub issued: IssuedAddresses,
+    /// The labels by address or transaction id.
+    pub labels: BTreeMap<String, String>,
+    /// The account's locked coins, as `TXID:VOUT`.
+    pub locked: Vec<String>,
+    /// As [`AddSiblings::items`].
+    pub siblings: Vec<String>,
+    /// As [`AddSiblings::funded`].
+    pub funded: Vec<HashHex>,
+    /// The payments that hold coins of the account, and that the mempool lacks.
+    pub unsent: Vec<HexBytes>,
+    /// No wallet call runs until this is dropped.
+    pub pause: oneshot::Sender<()>,
 }
 
 /// Broadcasts a signed transaction between the account's own payments: `PUT /v1/test-wallets/{name}/transactions/{txid}`.

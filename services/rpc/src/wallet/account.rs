@@ -5,10 +5,12 @@ use std::collections::BTreeSet;
 use bitcoin::{OutPoint, Script, ScriptBuf, Transaction, Txid};
 use synod_api::ClientError;
 use synod_api::node::OutputStatus;
+use synod_api::wallet::journal::IssuedAddresses;
 use synod_api::wallet::{MAX_NAMED_COINS, SetLabel};
 
 use super::addresses::encode_address;
 use super::entry::{Entry, Note};
+use super::ledger::Ledger;
 use super::payments::maybe_sent;
 use super::{WALLET_ERROR, Wallet, typed_hash};
 use crate::error::{Found as _, Result, RpcError};
@@ -23,19 +25,40 @@ pub(super) fn coins_taken() -> RpcError {
     WALLET_ERROR.error("Other payments keep spending the selected coins; try again")
 }
 
+impl Ledger {
+    pub(super) fn issued_by_account(&self) -> IssuedAddresses {
+        let next = |number: usize| self.keychains.all.get(number).map_or(0, |it| it.role.next);
+        let mut issued = IssuedAddresses::default();
+        (issued.receiving, issued.change) = (next(RECEIVING), next(CHANGE));
+        issued
+    }
+
+    pub(super) fn spends_from_account(&self, transaction: &Transaction) -> bool {
+        let mut inputs = transaction.input.iter();
+        inputs.any(|input| self.is_account_output(input.previous_output))
+    }
+
+    pub(super) fn is_account_output(&self, coin: OutPoint) -> bool {
+        self.flags.has_account
+            && self.output(coin).is_some_and(|output| {
+                let origins = self.keychains.origins(&output.script_pubkey);
+                origins.iter().any(|origin| origin.keychain <= CHANGE)
+            })
+    }
+}
+
 impl Wallet {
+    /// Returns whether the wallet service serves the account, and so owns its addresses, labels, coins and payments.
+    pub(super) fn is_attached(&self) -> bool {
+        self.ledger.flags.has_account && !self.shared.detached
+    }
+
     /// Exchanges the shared state without labels, and returns whether the journal is as this service has left it.
     pub(super) async fn sync_account(&mut self) -> Result<bool> {
-        let [receiving, change] = [RECEIVING, CHANGE].map(|number| {
-            self.ledger
-                .keychains
-                .all
-                .get(number)
-                .map_or(0, |keychain| keychain.role.next)
-        });
+        let own = self.ledger.issued_by_account();
         self.shared = self
             .client
-            .sync_test_wallet_with_labels(&self.name, receiving, change, &[])
+            .sync_test_wallet_with_labels(&self.name, own.receiving, own.change, &[])
             .await?;
         let issued = self.shared.issued;
         if self.ledger.flags.has_account {
@@ -121,23 +144,14 @@ impl Wallet {
             .collect()
     }
 
+    /// Returns whether the wallet service owns a payment.
     pub(super) fn spends_from_account(&self, transaction: &Transaction) -> bool {
-        transaction
-            .input
-            .iter()
-            .any(|input| self.is_account_output(input.previous_output))
+        self.is_attached() && self.ledger.spends_from_account(transaction)
     }
 
+    /// Returns whether the wallet service owns a coin.
     pub(super) fn is_account_output(&self, coin: OutPoint) -> bool {
-        let origins = self
-            .ledger
-            .output(coin)
-            .map(|output| self.ledger.keychains.origins(&output.script_pubkey));
-        self.ledger.flags.has_account
-            && origins
-                .unwrap_or_default()
-                .iter()
-                .any(|origin| origin.keychain <= CHANGE)
+        self.is_attached() && self.ledger.is_account_output(coin)
     }
 
     pub(super) async fn set_frozen(
@@ -156,7 +170,7 @@ impl Wallet {
     pub(super) async fn abandon_in_account(&self, txid: Txid) -> Result<()> {
         let txid = hash_hex(txid);
         // The lookup syncs the account, which then knows that the mempool has lost the transaction.
-        if self.ledger.flags.has_account
+        if self.is_attached()
             && self
                 .client
                 .transaction(&self.name, txid)
@@ -183,19 +197,28 @@ impl Wallet {
     }
 
     /// Tells the account of a transaction that this wallet has built and that may reach the network without it, so that it does
-    /// not suspect stolen keys. A failure is only logged.
-    pub(super) async fn report_funded(&self, transaction: &Transaction) {
+    /// not suspect stolen keys. A failed request is only logged.
+    pub(super) async fn report_funded(&mut self, transaction: &Transaction) -> Result<()> {
         if !self.ledger.flags.has_account {
-            return;
+            return Ok(());
         }
         let mut unsigned = transaction.clone();
         for input in &mut unsigned.input {
             input.script_sig = ScriptBuf::new();
         }
-        let txid = hash_hex(unsigned.compute_txid());
-        if let Err(error) = self.client.add_test_wallet_funding(&self.name, txid).await {
-            tracing::warn!(%error, %txid, "the wallet service may list a transaction as an unexplained spend");
+        let txid = unsigned.compute_txid();
+        if self.is_attached() {
+            if let Err(error) = self
+                .client
+                .add_test_wallet_funding(&self.name, hash_hex(txid))
+                .await
+            {
+                tracing::warn!(%error, %txid, "the wallet service may list a transaction as an unexplained spend");
+            }
+        } else if !self.ledger.funded.contains(&txid) {
+            self.ledger.record(Entry::Funded(txid))?;
         }
+        Ok(())
     }
 
     /// Returns the unsent payments that hold a transaction's coins; fails if something else holds one.
@@ -219,7 +242,7 @@ impl Wallet {
 
     /// Makes a transaction with coins of the account one of its payments, which the wallet service orders among those over
     /// REST. Returns false if the caller is to submit it to the node, which also tells why it is rejected.
-    pub(super) async fn broadcast_by_account(&self, transaction: &Transaction) -> Result<bool> {
+    pub(super) async fn broadcast_by_account(&mut self, transaction: &Transaction) -> Result<bool> {
         if !self.spends_from_account(transaction) {
             return Ok(false);
         }
@@ -228,15 +251,15 @@ impl Wallet {
             .filter(|(_, coin)| self.is_account_output(*coin) && !self.ledger.is_spent(*coin))
             .unzip();
         let txid = hash_hex(transaction.compute_txid());
+        let (client, name) = (self.client.clone(), self.name.clone());
         let broadcast = || {
             let raw = encode_transaction(transaction);
-            self.client
-                .broadcast_from_test_wallet(&self.name, txid, raw, indexes.clone())
+            client.broadcast_from_test_wallet(&name, txid, raw, indexes.clone())
         };
         let mut result = broadcast().await;
         if matches!(&result, Err(error) if error.code() == Some("coin-reserved")) {
             let waiting = self.waiting_conflicts(transaction)?;
-            self.report_funded(transaction).await;
+            self.report_funded(transaction).await?;
             // The node decides first, so that a rejected transaction costs no payment.
             match self
                 .node

@@ -13,7 +13,7 @@ use crate::render::decode;
 impl Wallet {
     /// Adds the account's transactions in their order and with their times, also the replaced ones.
     pub(super) async fn import_account_history(&mut self) -> Result<()> {
-        if !self.ledger.flags.has_account {
+        if !self.is_attached() {
             return Ok(());
         }
         let (mut history, mut cursor) = (Vec::new(), None);
@@ -58,9 +58,7 @@ impl Wallet {
             .prune_height
             .unwrap_or(0)
             .saturating_sub(1);
-        if last_pruned <= self.ledger.height
-            || !self.ledger.flags.has_account
-            || self.uses_other_descriptors()
+        if last_pruned <= self.ledger.height || !self.is_attached() || self.uses_other_descriptors()
         {
             return Ok(());
         }

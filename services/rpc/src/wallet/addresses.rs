@@ -83,7 +83,7 @@ pub(super) async fn getnewaddress(call: &Call, wallet: &mut Wallet) -> Result<Va
     let label = check_label(call.get("label")?)?;
     let kind = call.get_or("address_type", call.context.wallet_settings.address_type)?;
     let number = wallet.active_keychain(kind, false)?;
-    if wallet.ledger.flags.has_account && number == RECEIVING {
+    if wallet.is_attached() && number == RECEIVING {
         // Core issues index 0 with a label too, which the account would skip.
         let issued = wallet
             .client

@@ -41,7 +41,7 @@ pub(super) async fn bumpfee(call: &Call, wallet: &mut Wallet) -> Result<Value> {
 
 pub(super) async fn psbtbumpfee(call: &Call, wallet: &mut Wallet) -> Result<Value> {
     let (replacement, fees) = build_replacement(call, wallet).await?;
-    wallet.report_funded(&replacement).await;
+    wallet.report_funded(&replacement).await?;
     let mut unsigned = psbt::from_transaction(replacement);
     wallet.ledger.update_psbt(&mut unsigned);
     Ok(object([fees, json!({"psbt": psbt::encode(&unsigned)})]))

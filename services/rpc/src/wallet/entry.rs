@@ -5,7 +5,8 @@ use bitcoin::{BlockHash, OutPoint, Transaction, Txid};
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize};
 
-pub(super) const VERSION: u32 = 1;
+/// Version 2 has added [`Entry::Funded`].
+pub(super) const VERSION: u32 = 2;
 
 /// One change of a wallet. Times are Unix seconds.
 #[derive(Serialize, Deserialize)]
@@ -57,6 +58,8 @@ pub(super) enum Entry {
         txid: Txid,
         abandoned: bool,
     },
+    /// The wallet has built or signed a transaction while its account was detached. The id is that without input scripts.
+    Funded(Txid),
     /// The blocks above this height left the chain.
     Rewound(u32),
     /// The earlier entries cover the chain up to this block.

@@ -135,9 +135,12 @@ pub(crate) async fn update_wallets(context: &Context) {
     }
     for (name, mut wallet) in std::mem::take(&mut open.by_name) {
         // REST may have issued addresses that were not watched. A saved range would hide that, and `-walletnotify` cannot wait for a call.
+        // REST may also have attached the account, which then needs to know of new siblings.
         let ends = wallet.account_range_ends();
         if ends.is_some()
-            && (ends != wallet.synced_range_ends || context.wallet_notifier.is_some())
+            && (ends != wallet.synced_range_ends
+                || wallet.shared.detached
+                || context.wallet_notifier.is_some())
             && let Err(error) = wallet.sync_account().await
         {
             tracing::debug!(%error, wallet = name, "an account is synced at the next update");

@@ -36,7 +36,7 @@ pub(super) async fn fundrawtransaction(call: &Call, wallet: &mut Wallet) -> Resu
     let rate = FeeOptions::from_options(&options)?.allowing_any_rate();
     let payers = options.get_or(FEE_PAYERS, Vec::new())?;
     let funded = fund(call, wallet, transaction, &options, (rate, payers), None).await?;
-    wallet.report_funded(&funded.transaction).await;
+    wallet.report_funded(&funded.transaction).await?;
     let hex = const_hex::encode(encode_transaction(&funded.transaction));
     Ok(object([summary(&funded), json!({"hex": hex})]))
 }
@@ -64,7 +64,7 @@ pub(super) async fn walletcreatefundedpsbt(call: &Call, wallet: &mut Wallet) -> 
         Some(inputs),
     )
     .await?;
-    wallet.report_funded(&funded.transaction).await;
+    wallet.report_funded(&funded.transaction).await?;
     let mut unsigned = psbt::from_transaction(funded.transaction.clone());
     wallet.ledger.update_psbt(&mut unsigned);
     if !has_origins {

@@ -21,7 +21,7 @@ const MAX_NAMED_LABELS: usize = 50;
 /// Labels can change over REST at any time, so each call reads those that it shows.
 impl Wallet {
     pub(super) async fn read_all_labels(&mut self) -> Result<()> {
-        if self.ledger.flags.has_account {
+        if self.is_attached() {
             self.shared.labels = self.client.sync_test_wallet(&self.name, 0, 0).await?.labels;
         }
         Ok(())
@@ -32,7 +32,7 @@ impl Wallet {
         if references.len() > MAX_NAMED_LABELS {
             return self.read_all_labels().await;
         }
-        if self.ledger.flags.has_account && !references.is_empty() {
+        if self.is_attached() && !references.is_empty() {
             let references = Vec::from_iter(references);
             let shared = self
                 .client
@@ -44,6 +44,9 @@ impl Wallet {
 
     /// Reads the labels of transactions and of the addresses that they pay.
     pub(super) async fn read_labels_of(&mut self, txids: &[Txid]) -> Result<()> {
+        if !self.is_attached() {
+            return Ok(());
+        }
         let mut references = BTreeSet::new();
         for txid in txids.iter().take(MAX_NAMED_LABELS + 1) {
             references.insert(txid.to_string());
@@ -88,7 +91,7 @@ pub(super) async fn setlabel(call: &Call, wallet: &mut Wallet) -> Result<Value> 
     let address =
         encode_address(&address_script(&call.get::<String>("address")?)?).unwrap_or_default();
     let label = check_label(call.get("label")?)?.unwrap_or_default();
-    if wallet.ledger.flags.has_account {
+    if wallet.is_attached() {
         let shared = SetLabel {
             reference: address.clone(),
             label: label.clone(),

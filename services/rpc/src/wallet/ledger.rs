@@ -39,6 +39,8 @@ pub(super) struct Ledger {
     pub(super) locks: BTreeSet<OutPoint>,
     /// The locks that a spend has ended, until the account has been notified.
     pub(super) ended_locks: BTreeSet<OutPoint>,
+    /// See [`Entry::Funded`].
+    pub(super) funded: BTreeSet<Txid>,
     /// The transactions in the order in which the wallet saw them.
     pub(super) records: Vec<Record>,
     positions: HashMap<Txid, usize>,
@@ -73,7 +75,7 @@ impl Ledger {
         self.unspent.take();
         match entry {
             Entry::Created {
-                version: VERSION,
+                version: 1..=VERSION,
                 flags,
             } => {
                 *self = Self {
@@ -121,6 +123,7 @@ impl Ledger {
             Entry::Abandoned { txid, abandoned } => {
                 self.update(txid, |record| record.is_abandoned = abandoned);
             }
+            Entry::Funded(txid) => _ = self.funded.insert(txid),
             Entry::Rewound(height) => self.forget_blocks_above(height),
             Entry::Tip { .. } if self.flags.has_account && self.keychains.all.len() <= CHANGE => {
                 return Err(WALLET_ERROR.error("The wallet's journal lacks its descriptors"));

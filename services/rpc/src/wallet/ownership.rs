@@ -28,26 +28,37 @@ impl Wallet {
 
     /// Tells the account the new coins and change scripts of the other descriptors, so that REST describes payments correctly.
     pub(super) async fn report_siblings(&mut self) -> Result<()> {
-        if !self.ledger.flags.has_account {
+        if !self.is_attached() {
             return Ok(());
         }
-        let (keychains, records) = (&self.ledger.keychains, &self.ledger.records);
-        let issued: Vec<u32> = keychains.all[CHANGE + 1..]
-            .iter()
-            .map(|keychain| keychain.role.next)
-            .collect();
-        // An import can add outputs of known transactions.
-        if issued.len() != self.reported.issued.len() {
-            self.reported = Reported {
-                transactions: 0,
-                issued: vec![0; issued.len()],
-            };
+        let (items, reported) = self.siblings_since(&self.reported)?;
+        for some in items.chunks(PAGE as usize) {
+            self.client
+                .add_test_wallet_siblings(&self.name, some.to_vec())
+                .await
+                .found()?;
         }
+        self.reported = reported;
+        Ok(())
+    }
+
+    /// Returns the coins and change scripts of the other descriptors that are not reported yet, and the state after their report.
+    pub(super) fn siblings_since(&self, reported: &Reported) -> Result<(Vec<String>, Reported)> {
+        let (keychains, records) = (&self.ledger.keychains, &self.ledger.records);
+        let others = keychains.all.get(CHANGE + 1..).unwrap_or_default();
+        let issued = Vec::from_iter(others.iter().map(|keychain| keychain.role.next));
+        let nothing = Reported {
+            transactions: 0,
+            issued: vec![0; issued.len()],
+        };
+        // An import can add outputs of known transactions.
+        let reported = if issued.len() == reported.issued.len() {
+            reported
+        } else {
+            &nothing
+        };
         let mut items = Vec::new();
-        for (keychain, first) in keychains.all[CHANGE + 1..]
-            .iter()
-            .zip(&self.reported.issued)
-        {
+        for (keychain, first) in others.iter().zip(&reported.issued) {
             if keychain.role.internal {
                 for index in keychain.role.range.start.max(*first)..keychain.role.next {
                     let scripts = keychain.scripts(index)?;
@@ -55,24 +66,21 @@ impl Wallet {
                 }
             }
         }
-        for record in &records[self.reported.transactions..] {
+        for record in &records[reported.transactions..] {
             for (vout, output) in (0..).zip(&record.transaction.output) {
                 if self.is_sibling(&output.script_pubkey) {
                     items.push(OutPoint::new(record.txid, vout).to_string());
                 }
             }
         }
-        for some in items.chunks(PAGE as usize) {
-            self.client
-                .add_test_wallet_siblings(&self.name, some.to_vec())
-                .await
-                .found()?;
-        }
-        self.reported = Reported {
-            transactions: records.len(),
-            issued,
-        };
-        Ok(())
+        let transactions = records.len();
+        Ok((
+            items,
+            Reported {
+                transactions,
+                issued,
+            },
+        ))
     }
 
     /// Returns the change descriptor that keeps a payment outside the account, if it spends only from other active ones.
@@ -80,7 +88,7 @@ impl Wallet {
         if !self.ledger.flags.has_account
             || inputs
                 .iter()
-                .any(|input| self.is_account_output(input.outpoint))
+                .any(|input| self.ledger.is_account_output(input.outpoint))
         {
             return None;
         }

@@ -143,7 +143,7 @@ pub(super) async fn finish(
     if is_complete && broadcasts {
         wallet.broadcast(&transaction, Note::default()).await?;
     } else {
-        wallet.report_funded(&transaction).await;
+        wallet.report_funded(&transaction).await?;
     }
     Ok(object([json!({
         "complete": is_complete,
@@ -178,11 +178,11 @@ impl Wallet {
         Ok(txid)
     }
 
-    async fn submit(&self, transaction: &Transaction) -> Result<()> {
+    async fn submit(&mut self, transaction: &Transaction) -> Result<()> {
         if self.broadcast_by_account(transaction).await? {
             return Ok(());
         }
-        self.report_funded(transaction).await;
+        self.report_funded(transaction).await?;
         match self
             .node
             .submit_checked_transaction(encode_transaction(transaction))

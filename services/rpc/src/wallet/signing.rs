@@ -168,7 +168,7 @@ pub(super) async fn signrawtransactionwithwallet(
     let mut signing = RawSigning::read(call).await?;
     let keys = wallet.ledger.update_psbt(&mut signing.psbt);
     // Unlike a PSBT, a raw transaction is put together by the caller, and belongs to no request.
-    wallet.report_funded(&signing.psbt.unsigned_tx).await;
+    wallet.report_funded(&signing.psbt.unsigned_tx).await?;
     blocking(move || signing.sign(&keys)).await
 }
 

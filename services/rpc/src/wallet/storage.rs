@@ -68,7 +68,7 @@ impl Wallet {
         self.ledger.maturity = chain.coinbase_maturity.unwrap_or(DEFAULT_MATURITY);
         self.ledger.tip = Some(typed_hash(chain.best_block_hash));
         self.ledger.height = chain.height;
-        self.synced_range_ends = self.account_range_ends();
+        self.sync_account().await?;
         self.save().await
     }
 
@@ -84,6 +84,7 @@ impl Wallet {
         if self.ledger.tip.is_none() {
             self.generate_descriptors(None, UNKNOWN_TIME, LOOKAHEAD)
                 .await?;
+            self.sync_account().await?;
             self.import_account_history().await?;
         }
         self.sync_account().await?;

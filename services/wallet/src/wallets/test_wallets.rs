@@ -3,6 +3,8 @@
 //! Files in the wallet directory, with mode 0600: `NAME.test.json` for each wallet, and `test-wallets.json` with the aliases
 //! that are loaded at startup, or not. Wallets from [`Wallets::open_from_seed`] are test wallets too, without a file.
 
+mod attach;
+
 use std::{
     collections::{BTreeMap, BTreeSet},
     path::{Path, PathBuf},
@@ -38,6 +40,8 @@ pub(super) struct TestWallets {
     names: BTreeMap<String, String>,
     /// The names of those without keys.
     blank: BTreeSet<String>,
+    /// The names of those that are loaded, and whose accounts REST has never asked for.
+    detached: BTreeSet<String>,
     loaded: BTreeSet<String>,
     /// The aliases for which `load_on_startup` was given.
     on_startup: BTreeMap<String, bool>,
@@ -58,6 +62,8 @@ struct WalletFile {
     kind: ScriptKind,
     /// `None` for a blank wallet.
     seed_words: Option<String>,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    detached: bool,
 }
 
 impl OpenWallet {
@@ -100,20 +106,23 @@ impl Wallets {
         }
         let chosen = wallets.on_startup.iter().filter(|(_, loads)| **loads);
         wallets.loaded = chosen.map(|(alias, _)| alias.clone()).collect();
-        for name in wallets.loaded.iter().filter_map(|it| wallets.names.get(it)) {
-            self.open_test_file(name).await?;
+        let names = wallets.loaded.iter().filter_map(|it| wallets.names.get(it));
+        for name in Vec::from_iter(names.cloned()) {
+            self.load_test_file(&mut wallets, &name).await?;
         }
         Ok(())
     }
 
-    /// Finds the account of a test wallet; a blank wallet has none.
+    /// Finds the account of a test wallet; a blank or detached wallet has none.
     pub(crate) async fn test_account(
         &self,
         name: &str,
     ) -> Result<Option<Arc<OpenWallet>>, WalletsError> {
-        if self.test_wallets.lock().await.blank.contains(name) {
+        let wallets = self.test_wallets.lock().await;
+        if wallets.blank.contains(name) || wallets.detached.contains(name) {
             return Ok(None);
         }
+        drop(wallets);
         let account = self.find(name).await?;
         account.test_keys()?;
         Ok(Some(account))
@@ -183,6 +192,7 @@ impl Wallets {
             alias: alias.to_owned(),
             kind: kind.unwrap_or_default(),
             seed_words: kind.map(|_| words.as_str().to_owned()),
+            detached: kind.is_some() && self.handovers.is_some(),
         };
         self.home.make()?;
         // A journal exists only if the file of an earlier wallet with this name was deleted.
@@ -231,8 +241,9 @@ impl Wallets {
         }
         if self.test_file(&wallet.name).exists() {
             if loaded {
-                self.open_test_file(&wallet.name).await?;
+                self.load_test_file(wallets, &wallet.name).await?;
             } else {
+                wallets.detached.remove(&wallet.name);
                 let _name = self.name_locks.lock(&wallet.name).await;
                 self.registry.lock().await.remove(&wallet.name).await;
             }
@@ -246,8 +257,20 @@ impl Wallets {
         Ok(TestWallet { loaded, ..wallet })
     }
 
-    async fn open_test_file(&self, name: &str) -> Result<(), WalletsError> {
+    async fn load_test_file(
+        &self,
+        wallets: &mut TestWallets,
+        name: &str,
+    ) -> Result<(), WalletsError> {
         let file: WalletFile = read_json(&self.test_file(name))?;
+        if file.detached && self.handovers.is_some() {
+            wallets.detached.insert(name.to_owned());
+            return Ok(());
+        }
+        self.open_test_account(name, &file).await
+    }
+
+    async fn open_test_account(&self, name: &str, file: &WalletFile) -> Result<(), WalletsError> {
         let Some(words) = &file.seed_words else {
             return Ok(());
         };

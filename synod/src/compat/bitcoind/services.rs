@@ -150,6 +150,8 @@ impl Services {
         let (listener, url) = free_port().await?;
         let mut config = wallet_service::Config::new(data.join("wallets"), data.to_owned());
         config.explorer = format!("{}/api", explorer.root());
+        let (handovers, requests) = tokio::sync::mpsc::channel(1);
+        (config.handovers, rpc.handovers) = (Some(handovers), Some(requests));
         let token = Token::load_or_create(&data.join(wallet_service::TOKEN_FILE))?;
         // Bitcoin Core takes any copy of a wallet as it is, and its calls could not end a restore.
         synod_wallet::network::copies::accept_databases(&data.join("wallets"))?;
@@ -163,9 +165,11 @@ impl Services {
                 return Ok(());
             };
             // Wallet calls wait in the listener's queue meanwhile.
-            tokio::select! {
-                () = until_ready(&explorer) => {}
-                () = stop.stopping() => {}
+            if !wallets.open_ones().await.is_empty() {
+                tokio::select! {
+                    () = until_ready(&explorer) => {}
+                    () = stop.stopping() => {}
+                }
             }
             Ok(wallet_service::run(&config, wallets, listener, stop).await?)
         });

@@ -50,6 +50,9 @@ pub(super) async fn keys(
     State(state): State<AppState>,
     Path(name): Path<String>,
 ) -> Result<Json<TestWalletKeys>, ApiError> {
+    if let Some(keys) = state.wallets.detached_keys(&name).await? {
+        return Ok(Json(keys));
+    }
     let mut keys = TestWalletKeys::default();
     if let Some(account) = state.wallets.test_account(&name).await? {
         keys.kind = Some(account.test_keys()?.kind().to_string());
@@ -130,6 +133,7 @@ pub(super) async fn sync(
     shared.journal_end = state.wallets.journal_end(&name).await?;
     shared.loaded_wallets = state.wallets.test_wallets().await;
     shared.loaded_wallets.retain(|wallet| wallet.loaded);
+    shared.detached = state.wallets.is_detached(&name).await;
     if let Some(account) = state.wallets.test_account(&name).await? {
         let wanted = Revealed {
             external: body.receiving,

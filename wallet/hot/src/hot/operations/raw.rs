@@ -162,6 +162,23 @@ impl HotWallet {
         Ok(paid)
     }
 
+    /// Stores a payment of JSON-RPC that the mempool lacks, so that it holds its coins. It is not sent.
+    pub async fn hold_raw(&self, transaction: &Transaction) -> Result<(), HotError> {
+        let _turn = self.turn().await?;
+        let mut locked = self.lock_around(&[transaction]).await?;
+        if locked
+            .wallet()
+            .transaction(transaction.compute_txid())
+            .is_some()
+        {
+            return Ok(());
+        }
+        locked
+            .edit()
+            .apply_unconfirmed(transaction.clone(), self.now().machine);
+        self.deliveries().requeue(&mut locked, transaction).await
+    }
+
     /// Returns whether the network has lost a payment that was first made over JSON-RPC. Bitcoin Core's callers expect it to
     /// stay out of the mempool, so that they can abandon it.
     pub(in crate::hot) async fn is_left_to_json_rpc(
