@@ -71,6 +71,7 @@ pub async fn run(mut args: UpArgs) -> Result<()> {
     args.no_link |= is_key_withheld;
     let started = Instant::now();
     args.apply_test_defaults();
+    synod_api::client::call_in_memory();
     if args.test {
         synod_api::client::identify_as_service();
     }

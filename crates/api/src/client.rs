@@ -17,6 +17,7 @@ mod proxy;
 mod sse;
 #[cfg(feature = "tls")]
 mod tls;
+mod transport;
 mod unparsed;
 mod validator;
 mod wallet;
@@ -39,6 +40,7 @@ pub use miner::MinerClient;
 pub use node::NodeClient;
 pub use proxy::{InvalidProxy, http_builder_for};
 pub use reqwest::Method;
+pub use transport::{LocalResponse, LocalServer, call_in_memory, register_server, send};
 pub use unparsed::Unparsed;
 pub use validator::ValidatorClient;
 pub use wallet::{BackupDownload, WalletClient};

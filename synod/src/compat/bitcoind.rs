@@ -77,6 +77,7 @@ async fn run(options: &Options, layout: &Layout, log: &Path) -> Result<()> {
     let shutdown = Shutdown::new();
     shutdown.listen_for_signals()?;
     let pid_file = options.file("pid", "bitcoind.pid")?;
+    synod_api::client::call_in_memory();
     let mut services = Services::new();
     let serve = async {
         services.start(options, layout, &shutdown).await?;

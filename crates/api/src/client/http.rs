@@ -12,7 +12,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-use super::{ClientError, RequestContext, SLOW_TIMEOUT, Unparsed};
+use super::{ClientError, RequestContext, SLOW_TIMEOUT, Unparsed, send};
 use crate::problem::{self, Problem};
 
 /// The most bytes of a problem document that are read.
@@ -41,6 +41,10 @@ fn service_user_agent() -> Option<&'static str> {
     IS_SERVICE
         .load(Ordering::Relaxed)
         .then_some(SERVICE_USER_AGENT)
+}
+
+pub(super) fn user_agent() -> &'static str {
+    service_user_agent().unwrap_or(concat!("synod/", env!("CARGO_PKG_VERSION")))
 }
 
 /// Limits of a client.
@@ -124,9 +128,7 @@ impl Http {
             .http1_only()
             .connect_timeout(options.connect_timeout)
             .pool_idle_timeout(POOL_IDLE)
-            .user_agent(
-                service_user_agent().unwrap_or(concat!("synod/", env!("CARGO_PKG_VERSION"))),
-            )
+            .user_agent(user_agent())
             .build()
             .map_err(ClientError::from)?;
         Ok(Self {
@@ -205,7 +207,7 @@ impl Http {
         if let Some(key) = idempotency_key {
             request = request.header("idempotency-key", key);
         }
-        let response = check(request.send().await?).await?;
+        let response = self.exchange(request).await?;
         let kind = response
             .headers()
             .get(CONTENT_TYPE)
@@ -277,7 +279,16 @@ impl Http {
 
     fn read(&self, request: RequestBuilder) -> Reading {
         let limit = self.options.max_response_bytes;
-        Box::pin(async move { collect(check(request.send().await?).await?, limit).await })
+        let response = self.exchange(request);
+        Box::pin(async move { collect(response.await?, limit).await })
+    }
+
+    fn exchange(
+        &self,
+        request: RequestBuilder,
+    ) -> impl Future<Output = Result<Response, ClientError>> + use<> {
+        let limit = self.options.max_response_bytes.max(MAX_PROBLEM_BYTES);
+        async move { check(send(request, limit).await?).await }
     }
 }
 

@@ -12,7 +12,7 @@
 //!
 //! A service has the shape `pub fn run(config, listener, shutdown) -> ServiceFuture<Result<()>>`: it gets
 //! a bound listener ([`bind`]) and a [`Shutdown`], returns when all its tasks have ended, and
-//! never touches process-wide state, so that many run in one process.
+//! keeps no process-wide state of its own, so that many run in one process.
 //!
 //! May depend on: `synod-input`, `synod-api`, `synod-atomic-file`, `synod-time`. Must never know: any service.
 

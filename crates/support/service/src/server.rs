@@ -1,5 +1,7 @@
 //! The HTTP/1.1 server: accept loop, connection limits and graceful shutdown.
 
+mod in_memory;
+
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -22,6 +24,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tower::ServiceExt;
 
+use self::in_memory::InMemory;
 use crate::descriptors::CONNECTIONS;
 use crate::disconnect::run_to_completion;
 use crate::faults::Injected;
@@ -111,7 +114,7 @@ pub fn serve(
     limits: Limits,
 ) -> BoxFuture<'static, io::Result<()>> {
     Box::pin(async move {
-        listener.local_addr()?;
+        let address = listener.local_addr()?;
         let limits = Arc::new(limits);
         let slots = Arc::new(Semaphore::new(limits.max_connections));
         let descriptors: &Semaphore = &CONNECTIONS;
@@ -119,6 +122,14 @@ pub fn serve(
             AddressSlots::new(limits.max_connections_per_address, limits.counts_loopback);
         let connections = TaskTracker::new();
         let hard = Shutdown::new();
+        let server = Connection {
+            router,
+            limits: Arc::clone(&limits),
+            soft: shutdown.clone(),
+            hard: hard.clone(),
+        };
+        let in_memory =
+            InMemory::register(address, &server, (&slots, &address_slots), &connections);
         loop {
             let Some((stream, peer, slot)) = accept(&listener, &slots, &shutdown).await else {
                 break;
@@ -135,16 +146,10 @@ pub fn serve(
                 Ok(permit) = descriptors.acquire() => permit,
                 () = shutdown.stopping() => break,
             };
-            let task = Connection {
-                router: router.clone(),
-                limits: Arc::clone(&limits),
-                soft: shutdown.clone(),
-                hard: hard.clone(),
-            };
             let slots = Slots::of((slot, descriptor, address_slot, connections.token()));
-            connections.spawn(task.run(stream, peer, slots));
+            connections.spawn(server.clone().run(stream, peer, slots));
         }
-        drop(listener);
+        drop((listener, in_memory));
         connections.close();
         tokio::select! {
             () = connections.wait() => return Ok(()),
@@ -184,6 +189,7 @@ async fn accept(
     }
 }
 
+#[derive(Clone)]
 struct Connection {
     router: Router,
     limits: Arc<Limits>,
@@ -192,6 +198,22 @@ struct Connection {
 }
 
 impl Connection {
+    /// Handles a request that has come from `peer` to `local`. It fails where the connection is to be closed.
+    fn handle(
+        &self,
+        mut request: Request<Body>,
+        (peer, local): (SocketAddr, SocketAddr),
+        slots: Slots,
+    ) -> impl Future<Output = io::Result<Response>> + use<> {
+        let client =
+            proxy::client_address(&self.limits.trusted_proxies, peer.ip(), request.headers());
+        let extensions = request.extensions_mut();
+        extensions.insert(ConnectInfo(SocketAddr::new(client, peer.port())));
+        extensions.insert(LocalAddress(local));
+        extensions.insert(slots.clone());
+        call(self.router.clone(), request, slots, self.hard.clone())
+    }
+
     async fn run(self, stream: TcpStream, peer: SocketAddr, slots: Slots) {
         let Ok(local) = stream.local_addr() else {
             return;
@@ -199,24 +221,12 @@ impl Connection {
         // Small responses must not wait for more bytes; a failure only costs latency.
         let _ = stream.set_nodelay(true);
         let io = TokioIo::new(GuardedStream::new(stream, self.limits.write_timeout));
-        let (router, hard) = (self.router, self.hard.clone());
+        let server = self.clone();
         let (accepted_at, first_request) = (Instant::now(), CancellationToken::new());
         let has_request = first_request.clone().cancelled_owned();
-        let limits = Arc::clone(&self.limits);
         let service = service_fn(move |request: Request<Incoming>| {
             first_request.cancel();
-            let mut request = request.map(Body::new);
-            let mut client = peer;
-            client.set_ip(proxy::client_address(
-                &limits.trusted_proxies,
-                peer.ip(),
-                request.headers(),
-            ));
-            let extensions = request.extensions_mut();
-            extensions.insert(ConnectInfo(client));
-            extensions.insert(LocalAddress(local));
-            extensions.insert(slots.clone());
-            call(router.clone(), request, slots.clone(), hard.clone())
+            server.handle(request.map(Body::new), (peer, local), slots.clone())
         });
         let connection = http1::Builder::new()
             .timer(TokioTimer::new())

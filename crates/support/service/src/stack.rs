@@ -141,7 +141,7 @@ async fn handle_request(
         .extensions()
         .get::<MatchedPath>()
         .map_or_else(|| "unmatched".to_owned(), |it| it.as_str().to_owned());
-    let span = tracing::info_span!("request", id = id.as_str(), %method, path);
+    let span = tracing::info_span!(parent: None, "request", id = id.as_str(), %method, path);
     let telemetry = stack.telemetry.as_ref();
     let traced = telemetry.map(|it| it.begin((&method, &route), request.headers(), &id));
     let context = RequestContext {

@@ -14,7 +14,7 @@ use reqwest::{
     redirect::Policy,
 };
 use serde::de::DeserializeOwned;
-use synod_api::client::RequestContext;
+use synod_api::client::{ClientError, RequestContext, send};
 use synod_wallet_core::text::displayable;
 use tokio::sync::OnceCell;
 
@@ -39,6 +39,7 @@ pub(super) type Post = (&'static str, String);
 #[derive(Debug, Clone)]
 pub(super) struct Http {
     client: Client,
+    timeout: Duration,
     /// The URL as the user gave it.
     pub(super) url: String,
     /// The API root once it is known: `url`, or `url/api`.
@@ -70,7 +71,6 @@ impl Http {
         let parsed = parsed.ok_or_else(invalid)?;
         let client = synod_api::client::http_builder_for(&parsed)
             .map_err(|error| unreachable(url, &error))?
-            .timeout(timeout)
             .redirect(Policy::none())
             .pool_idle_timeout(POOL_IDLE);
         let root = match parsed.path() {
@@ -79,6 +79,7 @@ impl Http {
         };
         Ok(Self {
             client: client.build().map_err(|error| unreachable(url, &error))?,
+            timeout,
             url: url.to_owned(),
             root: Arc::new(root),
             has_batch_sync: Arc::default(),
@@ -159,14 +160,14 @@ impl Http {
             for (name, value) in context.flat_map(RequestContext::into_headers) {
                 request = request.header(name, value);
             }
-            let response = match request.send().await {
+            let response = match send(request.timeout(self.timeout), MAX_BODY_BYTES).await {
                 Ok(response) => response,
                 // The explorer may just have closed a pooled connection.
-                Err(error) if !(is_resent || error.is_connect() || error.is_timeout()) => {
+                Err(ClientError::Transport(_)) if !is_resent => {
                     is_resent = true;
                     continue;
                 }
-                Err(error) => return Err(self.failed(&error)),
+                Err(error) => return Err(self.failed(error)),
             };
             match redirect_of(&response) {
                 Some(target) => url = target.into(),
@@ -186,7 +187,7 @@ impl Http {
         is_resent: bool,
     ) -> Result<Response, ExplorerError> {
         let mut body = Vec::new();
-        while let Some(chunk) = response.chunk().await.map_err(|e| self.failed(&e))? {
+        while let Some(chunk) = response.chunk().await.map_err(|e| self.failed(e.into()))? {
             if body.len() + chunk.len() > MAX_BODY_BYTES {
                 let message = format!("it is larger than {MAX_BODY_BYTES} bytes");
                 return Err(ExplorerError::Invalid(message));
@@ -205,11 +206,14 @@ impl Http {
         })
     }
 
-    fn failed(&self, error: &reqwest::Error) -> ExplorerError {
-        if error.is_timeout() {
-            return ExplorerError::Timeout(self.url.clone());
+    fn failed(&self, error: ClientError) -> ExplorerError {
+        match error {
+            ClientError::Timeout => ExplorerError::Timeout(self.url.clone()),
+            ClientError::Connect(cause) | ClientError::Transport(cause) => {
+                unreachable(&self.url, &std::io::Error::other(cause))
+            }
+            other => unreachable(&self.url, &other),
         }
-        unreachable(&self.url, error)
     }
 }
 
