@@ -73,7 +73,7 @@ pub(crate) enum Benchmark {
     TestSteps,
     /// A revert and the first payment after it, under every engine.
     Revert,
-    /// Start, mining, payments, reads and import by JSON-RPC and REST, and with --bitcoind in Bitcoin Core.
+    /// Start, mining, payments, reads, import and wallets by JSON-RPC and REST, and with --bitcoind in Bitcoin Core.
     Bitcoind,
     /// Memory, startup and disk use of node and explorer on a long chain of final blocks.
     History,
@@ -179,6 +179,8 @@ pub(crate) struct Size {
     pub(crate) wallet_payments: Vec<u32>,
     /// How many payments are measured at each of them.
     timed_payments: u32,
+    /// The payments after which the wallets of JSON-RPC are measured again.
+    rpc_payments: u32,
     pub(crate) payouts: u32,
     /// The deposits of a busy wallet, from which its other sizes follow.
     pub(crate) deposits: u32,
@@ -204,6 +206,7 @@ impl Size {
             record_keys: &[10_000, 100_000],
             wallet_payments: vec![0, 50_000],
             timed_payments: 500,
+            rpc_payments: 1_000,
             payouts: 10_000,
             deposits: 10_000,
             soak_payments: 50_000,
@@ -234,6 +237,7 @@ impl Size {
             record_keys: &[20],
             wallet_payments: vec![0],
             timed_payments: 2,
+            rpc_payments: 2,
             payouts: 20,
             deposits: 4,
             soak_payments: 5,

@@ -102,6 +102,8 @@ fn a_report_runs_every_benchmark_and_replaces_the_generated_part_of_the_page() {
         "getblockcount, ms",
         "getrawtransaction, verbose, ms",
         "send a signed payment, mine, check, ms",
+        "a whole test, ms",
+        "listunspent, after 2 payments, ms",
         "node, 50 blocks",
         "explorer, 50 blocks",
     ] {

@@ -1,6 +1,7 @@
 //! The program `bitcoind` that `synod compat link` creates and the node's REST API, beside Bitcoin Core.
 
 mod server;
+mod wallets;
 
 use std::path::Path;
 use std::time::Instant;
@@ -20,7 +21,8 @@ use crate::stats::{Samples, Table, elapsed_ms};
 
 pub(super) const METHOD: &str = "`bitcoind -regtest` from `synod compat link`, `synod-node` by REST, and with `--bitcoind` Bitcoin Core take turns, with one client that keeps its connection.\n\
 Core has a transaction index (except in the import), verifies every signature, and runs without regtest's self-checks. Synod syncs each block to disk before it responds, and Core does not.\n\
-Memory is resident, before any block. Reads are of a full block, its transactions in turn, and the mempool of one full block. The import is timed from start to exit.";
+Memory is resident, before any block. Reads are of a full block, its transactions in turn, and the mempool of one full block. The import is timed from start to exit.\n\
+A whole test starts a server, creates two wallets, mines 101 blocks, pays, mines, checks and stops. Each payment between the two wallets goes to a new address.";
 
 /// The most calls that one subject gets in a turn.
 const CALLS_PER_TURN: usize = 100;
@@ -52,7 +54,8 @@ pub(super) fn run(programs: &Programs, workload: &Workload, table: &mut Table) -
     turns.submit_chain(&workload.shortened()?.file)?;
     turns.read(workload)?;
     turns.pay(workload)?;
-    turns.servers.into_iter().try_for_each(Server::stop)
+    turns.servers.into_iter().try_for_each(Server::stop)?;
+    wallets::run(&subjects, &workload.size, table)
 }
 
 fn start_and_mine(subjects: &[Subject<'_>], repeats: usize, table: &mut Table) -> Result<()> {

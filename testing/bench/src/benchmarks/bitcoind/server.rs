@@ -76,8 +76,12 @@ fn command(program: &Path, data: &Path) -> Command {
 
 /// Returns a call in the dialect before 2.0, where an error has an HTTP status.
 pub(super) fn rpc(method: &str, params: &Value) -> Result<Call> {
+    rpc_at("/", method, params)
+}
+
+pub(super) fn rpc_at(path: &str, method: &str, params: &Value) -> Result<Call> {
     let body = json!({"id": 1, "method": method, "params": params});
-    Call::json("/", &body).authorized(CREDENTIALS)
+    Call::json(path, &body).authorized(CREDENTIALS)
 }
 
 /// A column of the table.
@@ -142,9 +146,11 @@ impl Server {
         let port = Port::reserve()?;
         let address = port.address;
         let mut command = command(program, data.path());
-        command
-            .args(options)
-            .args(["-rpcuser=bench", "-rpcpassword=bench"]);
+        command.args(options).args([
+            "-rpcuser=bench",
+            "-rpcpassword=bench",
+            "-fallbackfee=0.0001",
+        ]);
         let mut process = spawn(command.arg(format!("-rpcport={}", address.port())))?;
         let count = rpc("getblockcount", &json!([]))?;
         poll("the first response of bitcoind", || {
