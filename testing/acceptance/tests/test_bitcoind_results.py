@@ -80,7 +80,8 @@ def test_the_change_of_inactive_descriptors_is_not_received(node, marks_change):
     owner, watcher = funded(node), node.new_wallet(next(NAMES), disable_private_keys=True)
     for it in owner.listdescriptors()["descriptors"]:
         if it["desc"].startswith("wpkh"):
-            assert watcher.importdescriptors([{"desc": it["desc"], "timestamp": "now", "internal": marks_change and it["internal"]}])[0]["success"]
+            request = {"desc": it["desc"], "timestamp": "now", "internal": marks_change and it["internal"]}
+            assert watcher.importdescriptors([request])[0]["success"]
     node.wallet("miner").sendtoaddress(owner.getnewaddress(), 5)
     mine(node)
     owner.sendtoaddress(SOMEBODY, 1)
