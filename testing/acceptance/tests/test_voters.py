@@ -74,10 +74,10 @@ def test_a_delegate_that_never_starts_is_reported_everywhere_until_it_is_renewed
         assert code == 0 and f"The key {shown.key} has a seat, but does not seal" in report
 
         shown.mine_until(lambda it: it["state"] == "jailed")
-        assert "run `synod-wallet stake renew`" in shown.told("bob") and "must renew" in shown.page()
+        assert re.search(r"run `synod-wallet stake renew [0-9a-f]{64}:1`", shown.told("bob")) and "must renew" in shown.page()
         stakers.send("bob", "renew")
         after = f"can be elected from round {shown.agree()['jailed_until']} on"
-        assert all(after in it and "stake renew`" not in it for it in (shown.told("bob"), shown.told("carol"), shown.page()))
+        assert all(after in it and "stake renew" not in it for it in (shown.told("bob"), shown.told("carol"), shown.page()))
 
 
 @pytest.mark.parametrize("engine", ["pos", "dpos"])

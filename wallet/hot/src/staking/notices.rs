@@ -236,7 +236,9 @@ fn release(validator: &Validator, own: Option<&StakeEntry>) -> String {
         (_, _, Some(entry)) if entry.height.is_none() => {
             "; its renewal waits for a block".to_owned()
         }
-        (Some(false), _, Some(_)) => "; run `synod-wallet stake renew`".to_owned(),
+        (Some(false), _, Some(entry)) => {
+            format!("; run `synod-wallet stake renew {}`", entry.coin.outpoint())
+        }
         (Some(false), _, None) => "; its owner has not renewed it yet".to_owned(),
         _ => String::new(),
     }
