@@ -117,17 +117,27 @@
     else refuse(form, words.refused);
   };
 
+  /** One request runs at a time, so no button that sends one can be pressed meanwhile. @param {boolean} value */
+  const setBusy = (value) => {
+    isBusy = value;
+    for (const button of document.querySelectorAll("form:is([method=post], [data-action], #sign-in) button")) button.toggleAttribute("disabled", value);
+  };
+  // A live update brings enabled buttons.
+  new MutationObserver(() => isBusy && setBusy(true)).observe(document.body, { subtree: true, childList: true, attributeFilter: ["disabled"] });
+
   addEventListener("submit", async (event) => {
     const form = /** @type {HTMLFormElement} */ (event.target);
     const sender = form.matches("#sign-in") ? enterToken : form.dataset.action ? act : token && form.method === "post" && post;
     if (!sender) return;
     event.preventDefault();
     if (isBusy) return;
-    isBusy = true;
+    const [fields, focused] = [fieldsOf(form, event.submitter), /** @type {HTMLElement | null} */ (document.activeElement)];
+    setBusy(true);
     for (const place of document.querySelectorAll(".refusal:not([id])")) place.textContent = "";
     report(words.working, "busy");
-    await sender(form, fieldsOf(form, event.submitter)).catch(() => refuse(form, words.failed));
-    isBusy = false;
+    await sender(form, fields).catch(() => refuse(form, words.failed));
+    setBusy(false);
+    if (document.activeElement === document.body) focused?.focus({ preventScroll: true });
     if (sender === act) dispatchEvent(new Event("operated"));
   });
 

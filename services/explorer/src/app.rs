@@ -35,7 +35,8 @@ use utoipa_axum::router::OpenApiRouter;
 use crate::document::Document;
 use crate::error::ExplorerError;
 use crate::esplora::{self, mempool_space};
-use crate::state::access::{Editors, Role};
+use crate::site::Site;
+use crate::state::access::Editors;
 use crate::state::config::ExplorerConfig;
 use crate::state::fees::{self, FeeCache};
 use crate::state::{Explorer, consensus_health, readiness, shared_database, webhook_positions};
@@ -126,7 +127,6 @@ async fn follow_and_serve(
         editors: Editors::new(&config, &listeners.main),
         token,
         sessions: config.handle.sessions.clone(),
-        role: Role::Viewer,
         other_nodes: other_nodes(&config)?,
         peers_source: config.peers_source.clone().map(Arc::new),
         console: config.console.clone(),
@@ -320,7 +320,10 @@ impl ServerContext {
     }
 
     fn main_app(&self, explorer: &Explorer) -> App {
-        let routes = main_routes().with_state(explorer.clone());
+        let site = Site::new(explorer);
+        let routes = esplora_routes()
+            .with_state(explorer.clone())
+            .merge(v1::routes().with_state(site.clone()));
         // Documented under `/api` already.
         let (shared, _) = esplora::shared_routes().split_for_parts();
         let undocumented = Router::new()
@@ -347,12 +350,16 @@ impl ServerContext {
             .route_hints(route_hint)
             .routes(routes)
             .long_polls(main_long_polls().with_state(explorer.clone()))
-            .streams(v1::records::streams().with_state(explorer.clone()))
+            .streams(v1::records::streams().with_state(site.clone()))
             .pages(undocumented)
-            .visitor_streams(visitors::streams().with_state(explorer.clone()))
+            .visitor_streams(
+                visitors::websocket()
+                    .with_state(explorer.clone())
+                    .merge(v1::streams().with_state(site.clone())),
+            )
             .routes_of(
                 visitors::class(&self.config.limits),
-                visitors::pages(explorer).with_state(explorer.clone()),
+                visitors::pages(explorer).with_state(site),
             )
     }
 
@@ -364,14 +371,15 @@ impl ServerContext {
     }
 
     fn root_app(&self, explorer: &Explorer) -> App {
+        let site = Site::new(explorer);
         let routes = esplora::routes()
             .nest("/v1", mempool_space::wallet_routes())
-            .merge(v1::wallet_routes());
+            .with_state(explorer.clone());
         let fallback = Router::new().route("/{*rest}", any(esplora::no_such_endpoint));
         self.app(Document::openapi())
-            .routes(routes.with_state(explorer.clone()))
+            .routes(routes.merge(v1::wallet_routes().with_state(site.clone())))
             .long_polls(esplora::streams().with_state(explorer.clone()))
-            .streams(v1::records::streams().with_state(explorer.clone()))
+            .streams(v1::records::streams().with_state(site))
             .pages(fallback)
     }
 }
@@ -394,11 +402,10 @@ fn route_hint(path: &str) -> Option<&'static str> {
     })
 }
 
-fn main_routes() -> OpenApiRouter<Explorer> {
+fn esplora_routes() -> OpenApiRouter<Explorer> {
     OpenApiRouter::new()
         .nest("/api", esplora::routes())
         .nest("/api/v1", mempool_space::routes())
-        .merge(v1::routes())
 }
 
 fn main_long_polls() -> OpenApiRouter<Explorer> {
@@ -408,13 +415,18 @@ fn main_long_polls() -> OpenApiRouter<Explorer> {
 /// Returns the OpenAPI document of the main listener.
 #[must_use]
 pub fn openapi() -> utoipa::openapi::OpenApi {
-    let (_, routes) = main_routes().split_for_parts();
-    let (_, streams) = main_long_polls()
-        .merge(v1::records::streams())
-        .merge(visitors::streams())
-        .split_for_parts();
     let mut document = Document::openapi();
-    document.merge(routes);
-    document.merge(streams);
+    document.merge(
+        esplora_routes()
+            .merge(main_long_polls())
+            .merge(visitors::websocket())
+            .into_openapi(),
+    );
+    document.merge(
+        v1::routes()
+            .merge(v1::records::streams())
+            .merge(v1::streams())
+            .into_openapi(),
+    );
     synod_service::docs::complete(document)
 }

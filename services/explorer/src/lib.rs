@@ -27,6 +27,7 @@ mod instance;
 mod pages;
 mod proxy;
 mod settings;
+mod site;
 mod state;
 mod texts;
 mod truncation;

@@ -29,10 +29,10 @@ use self::reorgs::{node_tips, reorg_payments};
 use self::statistics::{charts, miners};
 use self::tools::{developer, faucet, names, session};
 use self::transaction::tx_tables;
-use crate::state::Explorer;
+use crate::site::Site;
 
 /// The routes of the pages.
-pub(crate) fn routes() -> Router<Explorer> {
+pub(crate) fn routes() -> Router<Site> {
     let pages = Router::new()
         .route("/", get(erase(home::home)))
         .route("/block/{name}", get(erase(block::block)))
@@ -67,7 +67,7 @@ pub(crate) fn routes() -> Router<Explorer> {
 }
 
 /// CSV files and other downloads.
-fn table_routes() -> Router<Explorer> {
+fn table_routes() -> Router<Site> {
     Router::new()
         .route("/block/{name}/{part}", get(erase(block_parts::part)))
         .route("/blocks.csv", get(erase(block_parts::blocks)))
@@ -110,7 +110,7 @@ fn table_routes() -> Router<Explorer> {
 }
 
 /// Pages with forms.
-fn visitor_routes() -> Router<Explorer> {
+fn visitor_routes() -> Router<Site> {
     Router::new()
         .route("/names", get(erase(names::names)).post(erase(names::give)))
         .route("/wallet", get(erase(wallet::wallet)))
@@ -141,7 +141,7 @@ fn visitor_routes() -> Router<Explorer> {
 }
 
 /// Pages about validators and members.
-fn consensus_routes() -> Router<Explorer> {
+fn consensus_routes() -> Router<Site> {
     Router::new()
         .route("/validators", get(erase(stake::validators)))
         .route("/validator/{delegate}", get(erase(stake::validator)))

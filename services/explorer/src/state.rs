@@ -22,6 +22,7 @@ use std::sync::atomic::AtomicBool;
 use futures_util::future::BoxFuture;
 use synod_api::NodeClient;
 use synod_api::node::Retarget;
+use synod_api::records::Consistency;
 use synod_explorer_index::clock::Clock;
 use synod_explorer_index::explore::Scanner;
 use synod_explorer_index::follow::{FollowerHandle, Live};
@@ -34,7 +35,7 @@ use synod_explorer_index::store::{NamedRef, Store, StoreError};
 use synod_service::Shutdown;
 use tokio::sync::watch;
 
-use self::access::{Editors, Role};
+use self::access::Editors;
 use self::consensus_health::ConsensusHealth;
 use self::console::Console;
 use self::faucet::Faucet;
@@ -73,8 +74,7 @@ pub(crate) struct Explorer {
     /// The token that webhooks need. It also makes a request an editor.
     pub(crate) token: synod_service::Token,
     pub(crate) sessions: Sessions,
-    /// Set by [`crate::state::access::WithRole`].
-    pub(crate) role: Role,
+
     /// Further nodes whose tips are shown.
     pub(crate) other_nodes: Arc<[Node]>,
     /// The followed node with its token.
@@ -88,6 +88,17 @@ pub(crate) struct Explorer {
 }
 
 impl Explorer {
+    /// Returns which writes a read of records includes unless it says so. Members decide a block as soon as there is a write, so one
+    /// that stays pending may be on a member that is cut off, and never take effect.
+    pub(crate) fn record_consistency(&self) -> Consistency {
+        let has_members = self.follower.network().is_some_and(|it| it.has_members());
+        if has_members && !self.follower.is_manual() {
+            Consistency::Confirmed
+        } else {
+            Consistency::Latest
+        }
+    }
+
     /// Returns the difficulty adjustment schedule; `None` where the difficulty is constant.
     pub(crate) fn retarget(&self) -> Option<Retarget> {
         self.configured_retarget

@@ -2,7 +2,7 @@
 
 mod address;
 mod blocks;
-mod certificates;
+
 mod charts;
 mod condition;
 mod events;
@@ -29,10 +29,10 @@ pub(crate) mod webhooks;
 use synod_service::{idempotent_payment, routes};
 use utoipa_axum::router::OpenApiRouter;
 
-use crate::state::Explorer;
+use crate::site::Site;
 
 /// Routes without streaming or long polls.
-pub(crate) fn routes() -> OpenApiRouter<Explorer> {
+pub(crate) fn routes() -> OpenApiRouter<Site> {
     OpenApiRouter::new()
         .routes(idempotent_payment(routes!(faucet::pay)))
         .routes(routes!(reorgs::list))
@@ -51,7 +51,7 @@ pub(crate) fn routes() -> OpenApiRouter<Explorer> {
 }
 
 /// The routes that return what a page shows.
-fn page_routes() -> OpenApiRouter<Explorer> {
+fn page_routes() -> OpenApiRouter<Site> {
     OpenApiRouter::new()
         .routes(routes!(results::search))
         .routes(routes!(blocks::list))
@@ -73,7 +73,7 @@ fn page_routes() -> OpenApiRouter<Explorer> {
 }
 
 /// The routes that wallets read beside the Esplora API.
-pub(crate) fn wallet_routes() -> OpenApiRouter<Explorer> {
+pub(crate) fn wallet_routes() -> OpenApiRouter<Site> {
     records::routes()
         .routes(routes!(payment_proof::show))
         .routes(routes!(stake::validators))
@@ -83,6 +83,6 @@ pub(crate) fn wallet_routes() -> OpenApiRouter<Explorer> {
 }
 
 /// The event stream.
-pub(crate) fn streams() -> OpenApiRouter<Explorer> {
+pub(crate) fn streams() -> OpenApiRouter<Site> {
     OpenApiRouter::new().routes(routes!(events::stream))
 }

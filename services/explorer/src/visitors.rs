@@ -13,9 +13,9 @@ use tokio::sync::Semaphore;
 use utoipa_axum::router::OpenApiRouter;
 
 use crate::esplora::mempool_space;
+use crate::site::Site;
 use crate::state::Explorer;
 use crate::state::refusal::Refusal;
-use crate::v1;
 use crate::views::secrets::{SecretRemoved, is_secret_target};
 
 /// Pages that are rendered at once; further ones wait. All open pages reload after a block, and API requests must not
@@ -29,7 +29,7 @@ pub(crate) fn class(limits: &Limits) -> RouteClass {
     }
 }
 
-pub(crate) fn pages(explorer: &Explorer) -> OpenApiRouter<Explorer> {
+pub(crate) fn pages(explorer: &Explorer) -> OpenApiRouter<Site> {
     let renders = Arc::new(Semaphore::new(MAX_RENDERS));
     crate::pages::routes()
         .route_layer(from_fn_with_state(explorer.clone(), with_ticker))
@@ -37,9 +37,8 @@ pub(crate) fn pages(explorer: &Explorer) -> OpenApiRouter<Explorer> {
         .into()
 }
 
-/// The event stream and the WebSocket.
-pub(crate) fn streams() -> OpenApiRouter<Explorer> {
-    v1::streams().nest("/api/v1", mempool_space::streams())
+pub(crate) fn websocket() -> OpenApiRouter<Explorer> {
+    OpenApiRouter::new().nest("/api/v1", mempool_space::streams())
 }
 
 /// Keeps seed words and private keys in a URL from the router, so that no log, link, redirect or message repeats them.

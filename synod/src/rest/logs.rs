@@ -25,7 +25,7 @@ pub(super) struct LogQuery {
     service: Option<LoggedService>,
     /// The number of lines; 100 by default.
     #[serde(default = "some")]
-    #[param(minimum = 1, maximum = 1000, default = 100)]
+    #[param(minimum = 1, maximum = 1000)]
     lines: u32,
     /// The number of lines, in place of `lines`.
     #[param(minimum = 1, maximum = 1000)]

@@ -13,6 +13,7 @@ use super::network::{Network, sealing};
 use super::nodes::node_control;
 use super::options::args::UpArgs;
 use super::services::Services;
+use super::services::seeded_wallets;
 use super::{detach, screen, shared_port};
 use crate::data_dir::layout::{ENDPOINTS_FILE, LOG_FILE, files_of};
 use crate::data_dir::secrets;
@@ -76,14 +77,20 @@ pub(super) fn save_endpoints(
 }
 
 /// Reports that the network is ready; in the background this is the last output on the terminal.
-pub(super) fn show_endpoints(endpoints: &AllEndpoints, link: &str, args: &UpArgs) -> Result<()> {
+pub(super) fn show_endpoints(
+    endpoints: &AllEndpoints,
+    link: &str,
+    data: &DataDir,
+    args: &UpArgs,
+) -> Result<()> {
     let text = if args.json {
         let output = CommandOutput::new(serde_json::to_value(endpoints)?, "");
         format!("{}\n", output::document(Some(&output), None))
     } else if args.ci {
         format!("{}\n", serde_json::to_string(endpoints)?)
     } else {
-        screen::banner(endpoints, link, args) + &shared_port::directions(endpoints, args)
+        let wallets = seeded_wallets::names(args, data)?;
+        screen::banner(endpoints, link, args, &wallets) + &shared_port::directions(endpoints, args)
     };
     if args.listen.is_some() {
         let _ = writeln!(std::io::stderr(), "warning: {}", shared_port::WARNING);

@@ -27,18 +27,19 @@ pub(super) fn pages_url(all: &AllEndpoints) -> &str {
 }
 
 /// Returns where the network is and what to do next. `link` authorizes a browser to operate the network.
-pub(super) fn banner(all: &AllEndpoints, link: &str, args: &UpArgs) -> String {
+/// `wallets` includes the network's wallets of earlier starts.
+pub(super) fn banner(all: &AllEndpoints, link: &str, args: &UpArgs, wallets: &[String]) -> String {
     let (ends, flag) = (&all.services, data_flag(args));
     let unit = Ticker::with(args.coin, Ticker::typed_unit);
     let small = args
         .coin
         .map_or("10000sat".to_owned(), |_| format!("0.0001{unit}"));
-    let next = match &args.wallet[..] {
-        [] => format!("synod wallet create alice{flag} && synod faucet alice 1{unit}{flag}"),
-        [(payer, funds), (payee, _), ..] if funds.to_sat() >= 100_000 => {
+    let next = match (&args.wallet[..], wallets) {
+        (_, []) => format!("synod wallet create alice{flag} && synod faucet alice 1{unit}{flag}"),
+        ([(payer, funds), (payee, _), ..], _) if funds.to_sat() >= 100_000 => {
             format!("synod wallet -w {payer} send {payee} {small}{flag}")
         }
-        [(name, _), ..] => format!("synod faucet {name} 0.5{unit}{flag}"),
+        ([(name, _), ..], _) | ([], [name, ..]) => format!("synod faucet {name} 0.5{unit}{flag}"),
     };
     let rows = [
         ("explorer", pages_url(all).to_owned()),

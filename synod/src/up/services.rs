@@ -124,7 +124,6 @@ impl Services {
                 data,
                 network,
                 names: &names,
-                nodes: &nodes.endpoints,
                 wallet: &wallet,
             };
             let ports = synod_explorer::Listeners {

@@ -85,7 +85,7 @@ impl Suite<'_> {
             true => format!("{pages}/network"),
             false => self.operator.link(pages),
         };
-        let shown = show_endpoints(&all, &link, self.args);
+        let shown = show_endpoints(&all, &link, self.data, self.args);
         services.stop_on_error(shown).await?;
         while let Some((order, reply)) = self.next_order(&mut services).await? {
             if let (SnapshotOperation::Revert(_), Some(faults)) =

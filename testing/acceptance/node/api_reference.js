@@ -22,6 +22,13 @@ try {
     await page.locator('input[placeholder=txid]:not([value=""])').waitFor();
     await page.getByRole('button', { name: 'Execute' }).click();
     assert.equal(await page.locator('.live-responses-table .response .response-col_status').innerText(), '200');
+
+    await page.locator('.opblock-summary-control').click();
+    await page.getByLabel('Filter operations').fill('listOutputPayments');
+    await page.locator('.opblock-summary-control', { hasText: '/v1/payments' }).click();
+    await page.locator('input[placeholder=reference]').waitFor();
+    const [request] = await Promise.all([page.waitForRequest(/\/v1\/payments/), page.getByRole('button', { name: 'Execute' }).click()]);
+    assert.equal(new URL(request.url()).search, '');
   });
 } finally {
   await browser.close();

@@ -81,7 +81,8 @@ class Api:
         """Returns the status and the body of the response."""
         operation = self.operations[name]
         stated = {it["name"]: it["example"] for it in operation.get("parameters", []) if "example" in it}
-        values = stated | parameters
+        optional = [it for it in operation.get("parameters", []) if not it.get("required") and "examples" in it["schema"]]
+        values = {it["name"]: it["schema"]["examples"][0] for it in optional} | stated | parameters
         in_headers = [it["name"] for it in operation.get("parameters", []) if it.get("required") and it["in"] == "header"]
         headers = self.headers | {it: values.pop(it) for it in in_headers}
         query = {key: json.dumps(it) if isinstance(it, bool) else it for key, it in values.items() if f"{{{key}}}" not in operation["path"]}

@@ -65,3 +65,10 @@ def test_redocly_finds_no_problem():
 @pytest.mark.skipif(bool(reason), reason=reason)
 def test_a_reader_filters_the_operations_and_executes_an_example():
     run_node("api_reference.js", program("synod"), find_chromium())
+
+
+@pytest.mark.parametrize("file", DOCUMENTS, ids=lambda it: it.stem)
+def test_no_optional_parameter_has_a_value_that_try_it_out_would_send(file):
+    operations = [it for methods in json.loads(file.read_text())["paths"].values() for it in methods.values()]
+    optional = [it for operation in operations for it in operation.get("parameters", []) if not it.get("required")]
+    assert not [it["name"] for it in optional if {"example", "examples"} & it.keys() or {"example", "default"} & it["schema"].keys()]

@@ -12,7 +12,7 @@ from bitcoin.core import CBlock, b2lx
 
 from network import SOMEBODY, Network, get
 
-UNITS = {"k": 1e3, "M": 1e6, "": 1}
+UNITS = {"k": 1e3, "M": 1e6, "": 1, "min": 60, "h": 3600, "d": 86_400}
 
 
 def text(markup):
@@ -21,7 +21,7 @@ def text(markup):
 
 def assert_shown(markup, *values):
     """The markup has exactly these numbers, rounded to the digits that it shows."""
-    found = re.findall(r"(\d+\.?(\d*))(?: ([kM])v?B)?", text(markup))
+    found = re.findall(r"(\d+\.?(\d*))(?: ([kM](?=v?B)|(?:min|h|d)\b))?", text(markup))
     assert len(found) == len(values), (text(markup), values)
     for (number, decimals, prefix), value in zip(found, values, strict=True):
         assert abs(float(number) - value / UNITS[prefix]) <= 0.5001 / 10 ** max(len(decimals), 1), (text(markup), values)
@@ -179,12 +179,16 @@ def test_block_charts_and_their_table(site, span, seconds):
         point["Transactions"] = statistics.mean(len(block.payments) + 1 for block in blocks)
         point["Size"] = math.floor(statistics.mean(block.size for block in blocks) + 0.5)
         point["Fees"] = math.floor(statistics.mean(block.fees for block in blocks) + 0.5)
-        point["Median fee rate"] = statistics.mean([block.median for block in blocks if block.payments] or [0])
+        if rates := [block.median for block in blocks if block.payments]:
+            point["Median fee rate"] = statistics.mean(rates)
         assert_shown(row.split("</time>")[1], *point.values())
         points += [point] if heights[-1] else []
     assert covered == [block for block in site.blocks if block.time >= site.tip.time - seconds]
-    for title in points[-1]:
+    for title in set().union(*points):
         values = [point[title] for point in points if title in point]
+        if len(values) == 1:
+            assert f"<title>{title}:" not in page, "a line needs two points"
+            continue
         label, line = chart(page, title)
         assert_shown(label, values[-1], max(values))
         assert line == pytest.approx([value / max(values) for value in values], abs=0.01)

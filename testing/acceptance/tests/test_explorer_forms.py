@@ -57,7 +57,7 @@ REFUSALS = [
     ("/faucet/send", {"address": SOMEBODY, "amount": "much"}, "amount", "such as"),
     ("/names", {"ref": MISTYPED, "name": "Shop"}, "ref", "mistyped"),
     ("/names", {"ref": "00ff", "name": "Shop"}, "ref", "64 digits"),
-    ("/names", {"labels": '{"type": "tx", "ref": "00", "label": "a"}\n{'}, "labels", "line 2"),
+    ("/names", {"labels": '{"type": "tx", "ref": "' + "00" * 32 + '", "label": "a"}\n{'}, "labels", "line 2"),
     ("/developer/transaction", {"raw": "zz", "action": "test"}, "raw", "PSBT"),
     ("/developer/mine", {"blocks": "101", "payout": SOMEBODY}, "blocks", "1 to 100"),
     ("/developer/mine", {"blocks": "1", "payout": MISTYPED}, "payout", "mistyped"),

@@ -172,7 +172,7 @@ def test_exported_files_open_their_wallet_and_printed_secrets_are_never_repeated
         (f"addr({address})", address),
         ("abcde", "at least six characters"),
         ("99999", "at least six characters"),
-        ("ab" * 32, "stamp verify"),
+        ("ab" * 32, "once it has been broadcast"),
     ]:
         assert expected in text(get(f"{network.pages}/search?{urlencode({'q': query})}").text), query
 

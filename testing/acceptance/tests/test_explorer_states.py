@@ -202,6 +202,8 @@ def test_an_equivocation_appears_as_evidence_and_as_a_slashing(tmp_path: pathlib
         assert (slashed["state"], lost) == ("slashed", shown.person.json("stake", "status")["slashed_sat"])
         assert words(facts(shown.page(f"/validator/{key}"))["Lost to slashing"]) == f"{lost / COIN:.8f} BTC"
         assert lost > 0
+        assert "Seat" not in facts(shown.page(f"/validator/{key}"))
+        assert all(it["votes"] <= (it["validators"] or it["votes"]) for it in shown.json("/v1/finality")["epochs"])
 
 
 @pytest.mark.ci_engines("dpos")

@@ -9,9 +9,11 @@ import os
 import pathlib
 import re
 import subprocess
+from types import SimpleNamespace
 
 import outside
 import pytest
+from browsed import operate
 from marionette import firefox
 from network import PATIENCE_S, SOMEBODY, Network, get
 from test_browser import find_chromium
@@ -65,6 +67,17 @@ def test_the_main_pages_and_the_forms_work_in_firefox(network, tmp_path):
         browser.call("SetWindowRect", width=390, height=800)
         for path in paths:
             look_at(browser, path)
+
+        browser.open(URL + next(it for it in paths if it.startswith("/tx/")))
+        browser.evaluate("document.querySelectorAll('details').forEach(it => { it.open = true; })")
+        browser.click("a[href$='#header']")
+        browser.find("#details[open] #header")
+
+        browser.open(f"{URL}/blocks")
+        browser.find(".live.on")
+        operate(SimpleNamespace(pages=URL, endpoints=network.endpoints), action="mine", blocks=1)
+        block = get(f"{URL}/api/blocks/tip/hash").text
+        browser.find(f"a.tile[href='/block/{block}']")
 
         browser.open(f"{URL}/network#key={network.token}")
         browser.find("main[data-operator]")

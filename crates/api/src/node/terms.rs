@@ -66,6 +66,8 @@ pub struct RewardPoolQuery {
     pub owner: Option<KeyHashHex>,
     /// The hash of a validator's key: its own share and commission.
     pub delegate: Option<KeyHashHex>,
+    /// The hash of a validator's key: what each of its delegators has earned with it.
+    pub delegators_of: Option<KeyHashHex>,
 }
 
 /// Rewards that one validator's blocks have credited to one address.

@@ -42,7 +42,7 @@ pub use immature::ImmatureCoin;
 pub(crate) use kv::PendingStore;
 pub use kv::{OpenStore, ReadPoint, WatchPosition};
 pub use listing::{TxFilter, TxKind, TxPage};
-pub use proof::merkle_block;
+pub use proof::{BranchProof, merkle_block};
 pub use scan::{BranchScan, ScanReport, ScanTurn, Scanner, WalletScan};
 pub use scripts::{CoinCursor, ScriptUse, Unspent};
 pub use settlement::{OutputSettlement, Settlement, SettlementStatus};

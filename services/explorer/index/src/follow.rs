@@ -17,7 +17,7 @@ mod monitor;
 mod run;
 
 pub use handle::{BlockBurst, BroadcastPermit, FollowerHandle, Lag, NodeFault, Progress};
-pub use identity::IdentityError;
+pub use identity::{IdentityError, Network};
 pub use live::Live;
 pub use live::LiveEvent;
 pub use run::Follower;

@@ -40,6 +40,8 @@ pub struct Names {
     added: ArcSwap<HashMap<String, NamedRef>>,
     /// The names that `synod up` has given to its validators, by delegate hash. No label replaces them.
     founders: HashMap<String, String>,
+    /// The names that validators have registered, by delegate hash.
+    registered: ArcSwap<HashMap<String, String>>,
 }
 
 impl Names {
@@ -115,6 +117,19 @@ impl Names {
             .map(|label| label.name.clone())
             .or_else(|| Some(self.wallet_with_address(&key)?.name.clone()))
             .or_else(|| self.stake_owners.load().get(what).cloned())
+    }
+
+    /// The same for what may be a validator, whose label goes before the name that it has registered.
+    ///
+    /// Security: anyone can register a key that has the hash of a stake owner, so [`Self::of`] has no registered names.
+    pub fn of_validator(&self, what: &str) -> Option<String> {
+        self.of(what)
+            .or_else(|| self.registered.load().get(what).cloned())
+    }
+
+    /// Replaces the names that validators have registered, by delegate hash.
+    pub fn set_registered(&self, names: HashMap<String, String>) {
+        self.registered.store(Arc::new(names));
     }
 
     /// Gives the hash of the key that owns a wallet's stake the name of that wallet.

@@ -46,8 +46,14 @@ pub(crate) fn locate(issuance: &Issuance, first_coinbase: &[TxOut]) -> Option<Al
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct PoolStart(pub(crate) u32);
 
+impl Default for PoolStart {
+    fn default() -> Self {
+        Self(u32::MAX)
+    }
+}
+
 /// How the coinbases of a chain are read.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Default)]
 pub struct CoinbaseRules {
     pub(crate) pool: PoolStart,
     pub(crate) allocation: Allocation,

@@ -103,6 +103,9 @@ pub struct Delegator {
     pub bond_sat: u64,
     /// What the validator's blocks have paid it as a delegator.
     pub rewards_sat: u64,
+    /// Its further rewards from this validator, accrued and not yet paid; absent where each block pays its own, or if the node is unreachable.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub accrued_sat: Option<u64>,
     /// The height of its oldest unspent output.
     pub since_height: u32,
 }

@@ -55,3 +55,27 @@ pub(crate) fn reversed(mut hash: [u8; 32]) -> [u8; 32] {
     hash.reverse();
     hash
 }
+
+/// Finds the output and the hash of a transaction that has the form of a timestamp: those 32 bytes, and at most its change.
+pub(crate) fn timestamp(transaction: &Transaction) -> Option<(usize, [u8; 32])> {
+    let outputs = transaction.outputs();
+    if outputs.len() > 2 || transaction.is_coinbase() {
+        return None;
+    }
+    let mut scripts = outputs
+        .iter()
+        .map(|it| it.script_pubkey.as_bytes())
+        .enumerate();
+    scripts.find_map(|(vout, script)| match script {
+        // `OP_RETURN`, and a push of 32 bytes.
+        [0x6a, 32, hash @ ..] if !synod_references::is_data_script(script) => {
+            Some((vout, hash.try_into().ok()?))
+        }
+        _ => None,
+    })
+}
+
+/// Encodes the hash of a timestamp so that it is no payment reference, which has no control characters.
+pub(crate) fn encode_timestamp(hash: &[u8; 32]) -> Vec<u8> {
+    [&[0], &hash[..]].concat()
+}

@@ -8,21 +8,26 @@ use crate::state::Explorer;
 use crate::state::faucet::checked_faucet;
 
 /// Has the faucet pay, and shows the payment.
-pub(crate) async fn request_coins(
+pub(super) async fn request_coins(
     explorer: &Explorer,
     address: &str,
     amount: AmountSat,
     key: Option<&str>,
 ) -> Result<HashHex, ApiError> {
     let faucet = checked_faucet(explorer, address, amount)?;
-    // The wallet would sign the payment, keep it, and send it whenever a node returns.
+    require_node(explorer).await?;
+    let txid = faucet.pay(address, amount, key).await?;
+    show(explorer, txid).await;
+    Ok(txid)
+}
+
+/// Refuses a payment that the wallet would sign, keep, and send whenever a node returns.
+pub(super) async fn require_node(explorer: &Explorer) -> Result<(), ApiError> {
     if explorer.node.chain().await.is_err() {
         let detail = "No node is reachable, so the faucet has paid nothing.";
         return Err(ApiError::unavailable(detail).with_hint("Start a node and try again."));
     }
-    let txid = faucet.pay(address, amount, key).await?;
-    show(explorer, txid).await;
-    Ok(txid)
+    Ok(())
 }
 
 async fn show(explorer: &Explorer, txid: HashHex) {

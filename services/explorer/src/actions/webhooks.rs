@@ -5,14 +5,17 @@ use std::sync::atomic::Ordering;
 use serde::{Deserialize, Serialize};
 use synod_api::problem::code;
 use synod_explorer_index::snapshot::SnapshotError;
-use synod_explorer_index::store::{StoreError, Subscription, Tip, Webhook, WebhookFormat};
+use synod_explorer_index::store::{StoreError, Subscription, Tip, WebhookFormat};
 use synod_primitives::BlockHash;
 use synod_service::ApiError;
 use synod_webhooks::{
-    check_confirmations, check_signing_secret, check_url, generate_secret, not_found,
+    Attempt, Outbox, check_confirmations, check_signing_secret, check_url, generate_secret,
+    not_found,
 };
 use utoipa::ToSchema;
 
+use super::Actions;
+use super::outbox::IndexOutbox;
 use crate::state::Explorer;
 use crate::state::refusal::Refusal;
 use crate::views::parse;
@@ -39,15 +42,15 @@ pub(crate) struct WebhookBody {
     /// Its id.
     pub(crate) id: i64,
     /// Where messages are posted.
-    url: String,
+    pub(crate) url: String,
     /// The address whose payments are reported; empty for blocks.
-    address: String,
+    pub(crate) address: String,
     /// The format of its messages.
     format: WebhookFormat,
     /// Confirmations of a payment that are reported.
     confirmations: u32,
     /// Messages that wait for delivery.
-    pending: i64,
+    pub(crate) pending: i64,
     /// The signing secret, only in the response that generated it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) secret: Option<String>,
@@ -144,13 +147,56 @@ impl AddBody {
     }
 }
 
-/// Lists the webhooks.
-pub(crate) async fn all(explorer: &Explorer) -> Result<Vec<Webhook>, StoreError> {
-    explorer.store.begin().await?.webhooks().await
+/// A webhook as its lists show it.
+pub(crate) struct ListedWebhook {
+    pub(crate) body: WebhookBody,
+    /// The last attempt to post its oldest pending message, which has failed.
+    pub(crate) failure: Option<Attempt>,
+}
+
+impl Actions {
+    pub(crate) async fn webhooks(&self) -> Result<Vec<ListedWebhook>, StoreError> {
+        let (mut reader, mut listed) = (self.explorer.store.begin().await?, Vec::new());
+        for webhook in reader.webhooks().await? {
+            let (id, pending) = (webhook.id, webhook.pending());
+            let oldest = match pending {
+                0 => None,
+                _ => reader
+                    .webhook_messages(id, webhook.finished + 2, 1)
+                    .await?
+                    .pop(),
+            };
+            listed.push(ListedWebhook {
+                body: WebhookBody::new(id, webhook.subscription, pending),
+                failure: oldest.and_then(|message| message.last_attempt),
+            });
+        }
+        Ok(listed)
+    }
+
+    pub(crate) async fn add_webhook(&self, asked: AddBody) -> Result<WebhookBody, ApiError> {
+        add(&self.explorer, asked).await
+    }
+
+    pub(crate) async fn remove_webhook(&self, id: i64) -> Result<(), ApiError> {
+        let removed = self.explorer.records.remove_webhook(id).await;
+        removed
+            .map_err(Refusal::from)?
+            .then_some(())
+            .ok_or_else(|| not_found(id))
+    }
+
+    /// Returns the messages of a webhook.
+    pub(crate) fn outbox(&self, id: i64) -> impl Outbox + use<> {
+        IndexOutbox {
+            explorer: Explorer::clone(&self.explorer),
+            id,
+        }
+    }
 }
 
 /// Adds a webhook that reports the mempool and every block after the present tip.
-pub(crate) async fn add(explorer: &Explorer, asked: AddBody) -> Result<WebhookBody, ApiError> {
+async fn add(explorer: &Explorer, asked: AddBody) -> Result<WebhookBody, ApiError> {
     let bad = |detail: &str| WebhookProblem::BadWebhook.error(detail);
     let generated = (!asked.has_signing_secret()).then(generate_secret);
     let generated = generated.transpose().map_err(ApiError::internal)?;
@@ -182,13 +228,4 @@ pub(crate) async fn add(explorer: &Explorer, asked: AddBody) -> Result<WebhookBo
         secret: generated,
         ..WebhookBody::new(id, subscription, 0)
     })
-}
-
-/// Removes a webhook.
-pub(crate) async fn remove(explorer: &Explorer, id: i64) -> Result<(), ApiError> {
-    let removed = explorer.records.remove_webhook(id).await;
-    removed
-        .map_err(Refusal::from)?
-        .then_some(())
-        .ok_or_else(|| not_found(id))
 }

@@ -2,13 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
+use axum::extract::State;
 use serde::Serialize;
 use synod_api::node::{Template, TemplateTransaction};
 use synod_primitives::{Transaction, Txid, hex, merkle, sha256d};
 use utoipa::ToSchema;
 
 use super::reply::{CachePolicy, HandlerResult, Reply};
-use crate::state::access::WithRole;
+use crate::state::Explorer;
+use crate::state::access::Role;
 use crate::state::refusal::Refusal;
 
 /// The node wants an address for its coinbase transaction, of which nothing is passed on.
@@ -90,8 +92,8 @@ pub(crate) struct EntryBody {
         (status = 403, description = "Visitors may not mine, or blocks are sealed.", body = String, content_type = "text/plain"),
     ),
 )]
-pub(crate) async fn block_template(WithRole(explorer): WithRole) -> HandlerResult {
-    if !explorer.may_edit() {
+pub(crate) async fn block_template(State(explorer): State<Explorer>, role: Role) -> HandlerResult {
+    if !role.may_edit() {
         return Err(Refusal::forbidden("mining REST endpoints are disabled"));
     }
     let network = explorer.follower.network();

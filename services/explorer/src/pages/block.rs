@@ -12,9 +12,8 @@ use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use axum::response::Response;
 use serde::Deserialize;
-use synod_explorer_index::explore::{ExploreError, TxView};
+use synod_explorer_index::explore::TxView;
 use synod_explorer_index::reward::{Origin, Reward};
-use synod_explorer_index::snapshot::Snapshot;
 use synod_explorer_index::store::BlockRecord;
 use synod_explorer_index::text;
 use synod_primitives::{BlockHash, hex};
@@ -27,14 +26,12 @@ use super::frame::page::{Page, Visit, respond};
 use super::frame::parts::{Fact, Tile, TxRow, depth, fact, legend, mono, rich};
 use super::transaction::inputs_outputs::owner;
 use super::transaction::summary::origin_label;
-use crate::state::Explorer;
 use crate::texts::Texts;
-use crate::views::blocks::block_filter::{BlockFilter, read_blocks};
-use crate::views::blocks::{find, proposer_ids};
+use crate::views::Views;
+use crate::views::blocks::block::{BlockView, FoundBlock};
+use crate::views::blocks::block_filter::BlockFilter;
+use crate::views::blocks::list::BlockList;
 use crate::views::paths::ROWS;
-
-/// Transactions on one page, and blocks on one.
-const PAGE: u32 = ROWS as u32;
 
 /// What a block's page is asked for.
 #[derive(Deserialize)]
@@ -105,7 +102,7 @@ struct BlocksPage {
 
 /// Shows a block, by its hash or its height; a stale one by its hash.
 pub(crate) async fn block(
-    State(explorer): State<Explorer>,
+    State(explorer): State<Views>,
     visit: Visit,
     Path(name): Path<String>,
     PageQuery(query): PageQuery<BlockQuery>,
@@ -116,7 +113,7 @@ pub(crate) async fn block(
 
 /// Lists blocks.
 pub(crate) async fn list(
-    State(explorer): State<Explorer>,
+    State(explorer): State<Views>,
     visit: Visit,
     PageQuery(filter): PageQuery<BlockFilter>,
 ) -> Response {
@@ -124,43 +121,48 @@ pub(crate) async fn list(
     page_or_error(&explorer, &visit, outcome)
 }
 
-async fn show(explorer: &Explorer, visit: &Visit, name: &str, query: &BlockQuery) -> PageResult {
+async fn show(explorer: &Views, visit: &Visit, name: &str, query: &BlockQuery) -> PageResult {
     let (t, now) = (visit.language.texts(), explorer.clock.now());
-    let mut snapshot = explorer.snapshot().await?;
-    let Some(record) = find(&mut snapshot, name).await? else {
+    let Ok(found) = FoundBlock::find(explorer, name).await? else {
         return Ok(not_found_page(explorer, visit, t.not_found, t.search_none));
     };
-    let coinbase = snapshot.block_txs(&record, 0, 1).await?;
+    let block = found.view(explorer, query.from.unwrap_or(0)).await?;
+    let (record, coinbase) = (&block.record, block.coinbase.as_ref());
     let title = format!("{} {}", t.block, record.height);
-    let mut seal = seal::facts(explorer, coinbase.first(), t).await;
+    let mut seal = seal::facts(&explorer.names, coinbase, t);
     let proposer = (!seal.is_empty()).then(|| seal.remove(0));
-    seal.extend(seal::finalizers(explorer, &mut snapshot, &record, t).await?);
-    let (brief, payee) = brief(explorer, &record, coinbase.first(), proposer, t);
-    let is_mined = explorer.follower.network().is_none_or(|it| !it.is_sealed);
+    seal.extend(
+        block
+            .finalizers
+            .as_ref()
+            .map(|found| seal::finalizers(found, t)),
+    );
+    let (brief, payee) = brief(explorer, record, coinbase, proposer, t);
+    let is_mined = explorer.network().is_none_or(|it| !it.is_sealed);
     let page = BlockPage {
         page: Page::new(explorer, visit, title)
             .in_section("blocks")
             .api(format!("/v1/blocks/{}", record.hash)),
         height: text::grouped(u64::from(record.height)),
         hash: record.hash.to_string(),
-        standing: standing(explorer, &mut snapshot, &record, t).await?,
+        standing: standing(explorer, &block, t),
         brief,
-        facts: facts(&record, &coinbase, payee, now, t),
-        more: chain_facts(&record, is_mined, t),
+        facts: facts(record, coinbase, payee, now, t),
+        more: chain_facts(record, is_mined, t),
         header: header::draw(&record.header, is_mined, query.nonce.as_deref(), t),
         is_open: query.nonce.is_some(),
         seal,
         fill: format!("{:.2}", record.weight as f64 / 40_000.0),
-        map: map(&mut snapshot, &record, t).await?,
-        audit: AuditPart::of(&mut snapshot, &record, t).await?,
-        transactions: rows(explorer, &mut snapshot, &record, query.from.unwrap_or(0), t).await?,
+        map: map(&block, t),
+        audit: block.audit.as_ref().map(|audit| AuditPart::of(audit, t)),
+        transactions: rows(explorer, &block, t),
     };
     Ok(respond(StatusCode::OK, &page))
 }
 
 /// Returns the facts above the transactions, and the reward's payee unless it is among them.
 fn brief(
-    explorer: &Explorer,
+    explorer: &Views,
     record: &BlockRecord,
     coinbase: Option<&TxView>,
     proposer: Option<Fact>,
@@ -180,70 +182,43 @@ fn brief(
     (brief, payee)
 }
 
-async fn standing(
-    explorer: &Explorer,
-    snapshot: &mut Snapshot,
-    record: &BlockRecord,
-    t: &Texts,
-) -> Result<Neighbors, ExploreError> {
-    let link = |hash: BlockHash| html::link("block", &hash.to_string());
-    let at_height = snapshot.reader.block_at(record.height).await?;
-    let siblings = snapshot.reader.stale_at(record.height).await?;
-    let siblings = siblings.into_iter().filter(|hash| *hash != record.hash);
-    let next = snapshot.next_block(record).await?;
-    Ok(Neighbors {
+fn standing(explorer: &Views, block: &BlockView, t: &Texts) -> Neighbors {
+    let (record, link) = (&block.record, |hash: BlockHash| {
+        html::link("block", &hash.to_string())
+    });
+    Neighbors {
         is_stale: record.stale.is_some(),
-        replacement: at_height.map(|block| link(block.hash)),
-        stale_siblings: siblings.map(link).collect(),
-        depth: depth(explorer, record.height, snapshot.tip.height, t),
+        replacement: block.active.map(link),
+        stale_siblings: block.stale_siblings.iter().copied().map(link).collect(),
+        depth: depth(explorer, record.height, block.tip_height, t),
         previous: (record.height > 0)
             .then(|| format!("/block/{}", record.header.previous_block_hash)),
-        next: next.map(|hash| format!("/block/{hash}")),
-    })
-}
-
-async fn rows(
-    explorer: &Explorer,
-    snapshot: &mut Snapshot,
-    record: &BlockRecord,
-    from: u32,
-    t: &Texts,
-) -> Result<Rows, ExploreError> {
-    let from = from.min(record.tx_count.saturating_sub(1)) / PAGE * PAGE;
-    let to = (from + PAGE).min(record.tx_count);
-    let href = |from: u32| format!("/block/{}?from={from}#transactions", record.hash);
-    let views = snapshot.block_txs(record, from, PAGE).await?;
-    Ok(Rows {
-        list: TxRow::list(&views, explorer, t, |_| Html::default()),
-        tx_count: text::grouped(u64::from(record.tx_count)),
-        range: (record.tx_count > PAGE).then(|| format!("{from}–{}", to - 1)),
-        earlier: (from > 0).then(|| href(from - PAGE)),
-        later: (to < record.tx_count).then(|| href(to)),
-    })
-}
-
-/// Draws a block of the active chain.
-async fn map(
-    snapshot: &mut Snapshot,
-    record: &BlockRecord,
-    t: &Texts,
-) -> Result<Html, ExploreError> {
-    if record.stale.is_some() {
-        return Ok(Html::default());
+        next: block.next.map(|hash| format!("/block/{hash}")),
     }
-    let payments = snapshot
-        .reader
-        .block_transactions(record.height, 1, record.tx_count)
-        .await?;
-    let places = (1..).zip(payments).map(|(position, stored)| {
-        let vsize = stored.transaction.weight().vsize() as f64;
-        MappedTransaction {
-            vsize,
-            rate: stored.fee_sat as f64 / vsize,
-            href: format!("/block/{}/{position}", record.height),
-        }
+}
+
+fn rows(explorer: &Views, block: &BlockView, t: &Texts) -> Rows {
+    let (part, href) = (block.part, |from| {
+        format!("/block/{}?from={from}#transactions", block.record.hash)
     });
-    Ok(block_map::draw(places.collect(), t))
+    Rows {
+        list: TxRow::list(&block.transactions, explorer, t, |_| Html::default()),
+        tx_count: text::grouped(part.count as u64),
+        range: (part.count > ROWS).then(|| format!("{}–{}", part.first, part.end - 1)),
+        earlier: part.earlier().map(href),
+        later: part.later().map(href),
+    }
+}
+
+fn map(block: &BlockView, t: &Texts) -> Html {
+    let places = (1..)
+        .zip(&block.payments)
+        .map(|(position, &(vsize, fee_sat))| MappedTransaction {
+            vsize: vsize as f64,
+            rate: fee_sat as f64 / vsize as f64,
+            href: format!("/block/{}/{position}", block.record.height),
+        });
+    block_map::draw(places.collect(), t)
 }
 
 fn reward_facts(reward: &Reward<'_>, t: &Texts) -> Vec<Fact> {
@@ -257,7 +232,7 @@ fn reward_facts(reward: &Reward<'_>, t: &Texts) -> Vec<Fact> {
 
 fn facts(
     record: &BlockRecord,
-    coinbase: &[TxView],
+    coinbase: Option<&TxView>,
     payee: Option<Fact>,
     now: i64,
     t: &Texts,
@@ -268,7 +243,7 @@ fn facts(
         rich(t.outputs_total, html::amount(record.output_sat)),
     ];
     facts.extend(payee);
-    if let Some(view) = coinbase.first() {
+    if let Some(view) = coinbase {
         let script = view
             .transaction
             .inputs()
@@ -298,29 +273,20 @@ fn chain_facts(record: &BlockRecord, is_mined: bool, t: &Texts) -> Vec<Fact> {
     facts
 }
 
-async fn show_list(explorer: &Explorer, visit: &Visit, filter: &BlockFilter) -> PageResult {
+async fn show_list(explorer: &Views, visit: &Visit, filter: &BlockFilter) -> PageResult {
     let t = visit.language.texts();
-    let mut snapshot = explorer.snapshot().await?;
-    let heights = filter.heights(&mut snapshot).await?;
-    let (dates, from) = (&filter.dates, heights.end.saturating_sub(1));
-    let (records, rest) = read_blocks(&mut snapshot, heights, PAGE).await?;
-    let coinbases = snapshot
-        .coinbases_up_to(from, proposers::MAX_SQUARES)
-        .await?;
-    let rules = snapshot.reader.coinbase_rules().await?;
-    let roster = proposer_ids::fetch_roster(explorer)
-        .await
-        .unwrap_or_default();
-    let by_height = proposers::identify(explorer, &coinbases, rules, &roster);
+    let list = BlockList::load(explorer, filter).await?;
+    let (dates, from) = (&filter.dates, list.from);
+    let by_height = proposers::identify(explorer, &list.coinbases, list.rules, &list.roster);
     let tile = |record: &BlockRecord| Tile {
         proposer: by_height.get(&record.height).cloned(),
         ..Tile::of(explorer, record, t)
     };
-    let tiles: Vec<Tile> = records.iter().map(tile).collect();
+    let tiles: Vec<Tile> = list.records.iter().map(tile).collect();
     let link = |path: &str, name: &str, height: u32| {
         dates.link(path, &[(name, Some(height.to_string().as_str()))], None)
     };
-    let is_older = filter.highest.is_some() && from < snapshot.tip.height;
+    let is_older = filter.highest.is_some() && from < list.tip_height;
     let page = BlocksPage {
         page: Page::new(explorer, visit, t.blocks)
             .in_section("blocks")
@@ -328,7 +294,7 @@ async fn show_list(explorer: &Explorer, visit: &Visit, filter: &BlockFilter) -> 
         legend: legend(tiles.iter().map(|tile| tile.level), t),
         tiles,
         form: dates.form("/blocks", t),
-        older: rest.map(|rest| link("/blocks", "from", rest.end - 1)),
+        older: list.older.map(|height| link("/blocks", "from", height)),
         newest: is_older.then(|| dates.link("/blocks", &[], None)),
         csv: link("/blocks.csv", "from", from),
     };

@@ -6,9 +6,6 @@ use askama::Template;
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::Response;
-use synod_explorer_index::explore::ExploreError;
-use synod_explorer_index::pool::{PoolView, ProjectedBlock, Projection};
-use synod_explorer_index::snapshot::Snapshot;
 use synod_explorer_index::store::{BlockRecord, ReorgRecord};
 use synod_explorer_index::{statistics, text};
 
@@ -16,23 +13,17 @@ use self::consensus_card::ConsensusCard;
 use super::frame::failure::{PageResult, page_or_error};
 use super::frame::html::{self, Html};
 use super::frame::page::{Page, Visit, respond};
-use super::frame::parts::{Tile, TxRow, fill, legend, level};
+use super::frame::parts::{Tile, TxRow, duration, fill, legend, level};
 use super::reorgs::ReorgRow;
 use super::stake::compact;
-use super::transaction::summary::Progress;
-use crate::state::Explorer;
+use super::transaction::summary::linked_state;
 use crate::texts::Texts;
+use crate::views::Views;
+use crate::views::home::Overview;
+use crate::views::mempool::{MempoolSummary, Projected};
 
-/// Blocks in the strip and in the chart.
-const STRIP: u32 = 10;
-const CHART: u32 = 60;
-/// The most blocks before the finality line, so that it is in view.
-const NOT_FINAL: u32 = 4;
 /// Projected blocks in the strip.
 const PROJECTED: usize = 3;
-/// Transactions and reorganizations listed.
-const LATEST: usize = 10;
-const REORGS: u32 = 3;
 
 /// A projected block.
 pub(super) struct ProjectedTile {
@@ -47,32 +38,36 @@ pub(super) struct ProjectedTile {
 }
 
 impl ProjectedTile {
-    pub(super) fn list(explorer: &Explorer, projection: &Projection, t: &Texts) -> Vec<Self> {
-        let is_halted = explorer.consensus_health().is_halted();
-        let blocks = projection.blocks.iter().enumerate();
+    pub(super) fn list(explorer: &Views, pool: &MempoolSummary, t: &Texts) -> Vec<Self> {
+        let blocks = pool.blocks.iter().enumerate();
         blocks
-            .map(|(i, block)| Self {
-                index: i,
-                position: if i == 0 && !is_halted {
-                    t.next_block.to_owned()
-                } else {
-                    format!("+{}", i + 1)
-                },
-                tx_count: text::grouped(block.tx_count as u64),
-                vsize: text::bytes(block.vsize).replace('B', "vB"),
-                rate: range(block),
-                fill: fill(block.vsize * 4),
-                level: level(block.median_rate()),
-            })
+            .map(|(index, block)| Self::new(explorer, index, block, t))
             .collect()
+    }
+
+    pub(super) fn new(explorer: &Views, index: usize, block: &Projected, t: &Texts) -> Self {
+        let is_next = index == 0 && !explorer.consensus_health().is_halted();
+        Self {
+            index,
+            position: if is_next {
+                t.next_block.to_owned()
+            } else {
+                format!("+{}", index + 1)
+            },
+            tx_count: text::grouped(block.tx_count as u64),
+            vsize: text::bytes(block.vsize).replace('B', "vB"),
+            rate: range(block),
+            fill: fill(block.vsize * 4),
+            level: level(block.median_rate),
+        }
     }
 }
 
 /// The lowest and the highest fee rate of a block.
-fn range(block: &ProjectedBlock) -> String {
-    let rates = block.rate_range();
-    let ends = [rates.first(), rates.last()].map(|rate| rate.copied().unwrap_or(0.0));
-    let [low, high] = ends.map(|rate| text::rate(rate).trim_end_matches(".0").to_owned());
+fn range(block: &Projected) -> String {
+    let [low, high] = block
+        .rates
+        .map(|rate| text::rate(rate).trim_end_matches(".0").to_owned());
     if low == high {
         low
     } else {
@@ -116,14 +111,9 @@ struct Summary {
 }
 
 impl Summary {
-    async fn of(
-        explorer: &Explorer,
-        blocks: &[BlockRecord],
-        recent: &[(&BlockRecord, &BlockRecord)],
-        pool: &PoolView,
-        t: &Texts,
-    ) -> Self {
-        let (chart, median) = interval_chart(recent, t);
+    fn of(explorer: &Views, found: &Overview, t: &Texts) -> Self {
+        let (blocks, pool) = (&found.consensus.blocks, &found.mempool);
+        let (chart, median) = interval_chart(&found.consensus.paced_blocks(), t);
         let grouped = |height: u32| text::grouped(u64::from(height));
         let last = blocks.first();
         let now = explorer.clock.now();
@@ -134,16 +124,15 @@ impl Summary {
             }),
             spacing: explorer
                 .retarget()
-                .map(|it| format!("{} {} s", t.target_spacing, it.spacing_s)),
+                .map(|it| format!("{} {}", t.target_spacing, duration(it.spacing_s.into()))),
             // Finality may have advanced since the snapshot.
             final_height: explorer
-                .follower
                 .final_height()
                 .min(last.map(|block| block.height))
                 .map(grouped),
-            waiting: text::grouped(pool.len() as u64),
+            waiting: text::grouped(pool.tx_count as u64),
             waiting_size: size(pool),
-            next_fee: crate::pages::mempool::next_fee(explorer).await,
+            next_fee: crate::pages::mempool::next_fee(pool),
             chart,
             median,
         }
@@ -151,35 +140,30 @@ impl Summary {
 }
 
 /// Shows the chain at a glance.
-pub(crate) async fn home(State(explorer): State<Explorer>, visit: Visit) -> Response {
+pub(crate) async fn home(State(explorer): State<Views>, visit: Visit) -> Response {
     let outcome = show(&explorer, &visit).await;
     page_or_error(&explorer, &visit, outcome)
 }
 
-async fn show(explorer: &Explorer, visit: &Visit) -> PageResult {
+async fn show(explorer: &Views, visit: &Visit) -> PageResult {
     let (t, now) = (visit.language.texts(), explorer.clock.now());
-    let mut snapshot = explorer.snapshot().await?;
-    let tip = snapshot.tip;
-    let (blocks, first) = recent_blocks(&mut snapshot).await?;
-    let recent = paced_blocks(&blocks, first.as_ref());
-    let (shown, skipped) = strip_blocks(explorer, &mut snapshot, &blocks).await?;
+    let found = Overview::load(explorer).await?;
     let page = Page::new(explorer, visit, t.explorer)
         .in_section("home")
         .api("/api/v1/init-data".to_owned());
-    let consensus = ConsensusCard::of(explorer, &mut snapshot, &page, &recent).await?;
-    let latest = snapshot.latest_txs(LATEST).await?;
-    let records = snapshot.reader.reorgs(None, REORGS).await?;
-    let issuance = snapshot.reader.issuance().await?;
-    let pool = snapshot.pool.clone();
-    let projected = ProjectedTile::list(explorer, pool.projection(), t);
-    let recent_from = tip.height.saturating_sub(100);
+    let consensus = ConsensusCard::of(explorer, &found.consensus, &page);
+    let (records, projected) = (
+        &found.reorgs,
+        ProjectedTile::list(explorer, &found.mempool, t),
+    );
+    let recent_from = found.tip_height.saturating_sub(100);
     let is_recent = |it: &ReorgRecord| it.new_height > recent_from && it.new_height > 0;
-    let progress = Progress::of(explorer, &snapshot, t);
+
     let tile = |block: &BlockRecord| Tile {
         proposer: consensus.proposers.by_height.get(&block.height).cloned(),
         ..Tile::of(explorer, block, t)
     };
-    let tiles = shown.iter().map(tile);
+    let tiles = found.strip.iter().map(tile);
     let (final_tiles, tiles): (Vec<Tile>, Vec<Tile>) =
         tiles.partition(|it| it.is_final == Some(true));
     let legend = legend(
@@ -193,82 +177,31 @@ async fn show(explorer: &Explorer, visit: &Visit) -> PageResult {
     let page = Home {
         page,
         consensus,
-        supply: issuance.map(|it| it.supply_sat(tip.height)).map(|sat| {
+        supply: found.supply_sat.map(|sat| {
             (
                 compact(sat - sat % 100_000_000),
                 html::amount(sat.cast_signed()),
             )
         }),
-        summary: Summary::of(explorer, &blocks, &recent, &pool, t).await,
+        summary: Summary::of(explorer, &found, t),
         projected: projected.into_iter().take(PROJECTED).rev().collect(),
         tiles,
-        skipped,
+        skipped: found.skipped_count,
         final_tiles,
         legend,
-        rows: TxRow::list(&latest, explorer, t, |view| progress.linked_words(view)),
+        rows: TxRow::list(&found.transactions, explorer, t, |tx| linked_state(tx, t)),
         has_recent_reorg: records.iter().any(is_recent),
         reorgs: records
             .iter()
             .map(|record| ReorgRow::of(record, now, t))
             .collect(),
-        is_genesis_only: tip.height == 0,
+        is_genesis_only: found.tip_height == 0,
     };
     Ok(respond(StatusCode::OK, &page))
 }
 
-/// Returns the last blocks, the newest first, and block 1.
-pub(super) async fn recent_blocks(
-    snapshot: &mut Snapshot,
-) -> Result<(Vec<BlockRecord>, Option<BlockRecord>), ExploreError> {
-    let (height, reader) = (snapshot.tip.height, &mut snapshot.reader);
-    let blocks = reader.blocks_down_from(height, CHART + 1).await?;
-    Ok((blocks, reader.block_at(1).await?))
-}
-
-/// Returns the blocks of the strip, and how many are left out before the finality line.
-async fn strip_blocks(
-    explorer: &Explorer,
-    snapshot: &mut Snapshot,
-    newest_first: &[BlockRecord],
-) -> Result<(Vec<BlockRecord>, u32), ExploreError> {
-    let tip = snapshot.tip.height;
-    let newest = newest_first.iter().cloned();
-    // Leaving out a single block would save no space.
-    let far_behind = explorer.follower.final_height();
-    let Some(height) = far_behind.filter(|it| tip.saturating_sub(*it) > NOT_FINAL + 1) else {
-        return Ok((newest.take(STRIP as usize).collect(), 0));
-    };
-    let settled = snapshot
-        .reader
-        .blocks_down_from(height, STRIP - NOT_FINAL)
-        .await?;
-    let shown = newest.take(NOT_FINAL as usize).chain(settled);
-    Ok((shown.collect(), tip - height - NOT_FINAL))
-}
-
-pub(super) fn size(pool: &PoolView) -> String {
-    text::bytes(pool.vsize()).replace('B', "vB")
-}
-
-/// Pairs blocks with their parents, the oldest first.
-///
-/// A new network starts with premined blocks, which say nothing about its pace. They are dated exactly one second apart
-/// from block 1 on. So are the blocks of a network with one-second slots, but those are indexed one at a time.
-pub(super) fn paced_blocks<'b>(
-    newest_first: &'b [BlockRecord],
-    first: Option<&BlockRecord>,
-) -> Vec<(&'b BlockRecord, &'b BlockRecord)> {
-    let Some(first) = first else {
-        return Vec::new();
-    };
-    let offset = |block: &BlockRecord| i64::from(block.header.time) - i64::from(block.height);
-    let is_premined = |block: &BlockRecord, parent: &BlockRecord| {
-        offset(block) == offset(first) && block.seen_at == parent.seen_at
-    };
-    let pairs = newest_first.windows(2).rev();
-    // Block 0 is years older than block 1.
-    let pairs = pairs.filter(|pair| pair[0].height > 1 && !is_premined(&pair[0], &pair[1]));
-    pairs.map(|pair| (&pair[0], &pair[1])).collect()
+pub(super) fn size(pool: &MempoolSummary) -> String {
+    text::bytes(pool.vsize).replace('B', "vB")
 }
 
 /// Draws the intervals and returns their median, which one long pause does not distort.
@@ -282,7 +215,7 @@ fn interval_chart(recent: &[(&BlockRecord, &BlockRecord)], t: &Texts) -> (Html, 
     }
     let mut sorted: Vec<f64> = seconds.iter().map(|value| *value as f64).collect();
     sorted.sort_by(f64::total_cmp);
-    let median = format!("{} s", statistics::median(&sorted));
+    let median = duration(statistics::median(&sorted));
     let title = format!("{}: {} {median}", t.interval_chart, t.median);
     (bars(&seconds, &title), median)
 }

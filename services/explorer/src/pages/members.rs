@@ -17,9 +17,10 @@ use super::frame::html::{self, Html};
 use super::frame::page::{Page, Visit, respond};
 use super::frame::parts::{Fact, fact, rich};
 use super::frame::table::{download, name_of, optional, plain, variant};
-use crate::state::Explorer;
 use crate::state::consensus_health::reachable_members;
 use crate::texts::Texts;
+use crate::views::Views;
+use crate::views::consensus::recent_seals;
 use crate::views::members::{Margin, current_members, roster};
 
 /// A member.
@@ -74,7 +75,7 @@ struct Members {
 }
 
 /// Shows the members.
-pub(super) async fn members(State(explorer): State<Explorer>, visit: Visit) -> Response {
+pub(super) async fn members(State(explorer): State<Views>, visit: Visit) -> Response {
     let status = match current_members(&explorer).await {
         Ok(status) => status,
         Err(refusal) => return error_page(&explorer, &visit, refusal),
@@ -83,7 +84,7 @@ pub(super) async fn members(State(explorer): State<Explorer>, visit: Visit) -> R
     page_or_error(&explorer, &visit, outcome)
 }
 
-async fn show(explorer: &Explorer, visit: &Visit, status: Option<&MemberStatus>) -> PageResult {
+async fn show(explorer: &Views, visit: &Visit, status: Option<&MemberStatus>) -> PageResult {
     let (t, now, names) = (
         visit.language.texts(),
         explorer.clock.now(),
@@ -91,9 +92,7 @@ async fn show(explorer: &Explorer, visit: &Visit, status: Option<&MemberStatus>)
     );
     let rounds = match status {
         Some(status) => {
-            let mut snapshot = explorer.snapshot().await?;
-            let seals = snapshot.seals(proposers::MAX_SQUARES).await?;
-            proposers::rounds(&seals, &roster(status, names), names, t).strip
+            proposers::rounds(&recent_seals(explorer).await?, &roster(status), names, t).strip
         }
         None => Html::default(),
     };
@@ -173,7 +172,7 @@ pub(super) fn margin_words(margin: Margin, t: &Texts) -> String {
 }
 
 /// `GET /members.csv`.
-pub(super) async fn table(State(explorer): State<Explorer>, visit: Visit) -> Response {
+pub(super) async fn table(State(explorer): State<Views>, visit: Visit) -> Response {
     let status = match current_members(&explorer).await {
         Ok(status) => status,
         Err(refusal) => return error_page(&explorer, &visit, refusal),
@@ -188,6 +187,13 @@ pub(super) async fn table(State(explorer): State<Explorer>, visit: Visit) -> Res
             ("role", &|row| variant(row.role)),
             ("last_signed", &|row| optional(row.height)),
             ("contradictions", &|row| plain(row.contradictions)),
+            ("last_heard", &|row| {
+                optional(
+                    row.last_heard_ms
+                        .map(|ms| text::iso_time((ms / 1000).cast_signed())),
+                )
+            }),
+            ("is_self", &|row| plain(row.is_self)),
         ],
     )
 }

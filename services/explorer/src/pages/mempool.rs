@@ -7,9 +7,7 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::Response;
 use serde::Deserialize;
-use synod_explorer_index::explore::{TxStatus, TxView};
-use synod_explorer_index::pool::PoolView;
-use synod_explorer_index::snapshot::Snapshot;
+use synod_explorer_index::explore::TxStatus;
 use synod_explorer_index::text;
 
 use super::frame::failure::{PageQuery, PageResult, page_or_error};
@@ -17,12 +15,12 @@ use super::frame::html::{self, Html};
 use super::frame::page::{Page, Visit, respond};
 use super::frame::parts::{TxRow, legend, level};
 use super::home::{ProjectedTile, size};
-use crate::state::Explorer;
 use crate::texts::Texts;
-use crate::views::paths::ROWS;
+use crate::views::Views;
+use crate::views::mempool::{MempoolSummary, MempoolView};
+use crate::views::paging::Part;
+use crate::views::transactions::ListedTx;
 
-/// Transactions listed.
-const LATEST: usize = 16;
 /// Fee rates in sat/vB at which the histogram's bars begin.
 const STEPS: [f64; 12] = [
     0.0, 1.0, 2.0, 3.0, 5.0, 8.0, 12.0, 20.0, 30.0, 50.0, 80.0, 150.0,
@@ -56,7 +54,7 @@ struct MempoolPage {
 
 /// Shows the mempool.
 pub(crate) async fn mempool(
-    State(explorer): State<Explorer>,
+    State(explorer): State<Views>,
     visit: Visit,
     PageQuery(start): PageQuery<ListStart>,
 ) -> Response {
@@ -64,77 +62,51 @@ pub(crate) async fn mempool(
     page_or_error(&explorer, &visit, outcome)
 }
 
-async fn show(explorer: &Explorer, visit: &Visit, from: Option<usize>) -> PageResult {
+async fn show(explorer: &Views, visit: &Visit, from: Option<usize>) -> PageResult {
     let (t, now) = (visit.language.texts(), explorer.clock.now());
-    let snapshot = explorer.snapshot().await?;
-    let pool = &snapshot.pool;
-    let part = ListPart::of(pool, from);
-    let projected = ProjectedTile::list(explorer, pool.projection(), t);
+    let found = MempoolView::load(explorer, from).await?;
+    let (pool, href) = (&found.summary, |from| {
+        format!("/mempool?from={from}#latest")
+    });
+    let projected = ProjectedTile::list(explorer, pool, t);
     let page = MempoolPage {
         page: Page::new(explorer, visit, t.mempool)
             .in_section("mempool")
             .api("/api/v1/fees/mempool-blocks".to_owned()),
-        count: text::grouped(pool.len() as u64),
+        count: text::grouped(pool.tx_count as u64),
         size: size(pool),
-        fees_sat: text::grouped(u64::try_from(pool.fees_sat()).unwrap_or(0)),
-        next_fee: next_fee(explorer).await,
+        fees_sat: text::grouped(u64::try_from(pool.fees_sat).unwrap_or(0)),
+        next_fee: next_fee(pool),
         legend: legend(projected.iter().map(|tile| tile.level), t),
         projected,
-        histogram: histogram(pool, t),
-        rows: TxRow::list(&part.views, explorer, t, |view| since(view, now, t)),
-        range: part.range,
-        earlier: part.earlier,
-        later: part.later,
+        histogram: histogram(&found.histogram, t),
+        rows: TxRow::list(&found.transactions, explorer, t, |tx| since(tx, now, t)),
+        range: found.part.map(range),
+        earlier: found.part.and_then(Part::earlier).map(href),
+        later: found.part.and_then(Part::later).map(href),
     };
     Ok(respond(StatusCode::OK, &page))
 }
 
 /// The fee rate for the next block; a dash while it is unknown.
-pub(super) async fn next_fee(explorer: &Explorer) -> String {
-    match explorer.fee_estimates().await {
-        Ok(fees) => text::rate(crate::state::fees::rate_within(&fees, 1)),
-        Err(_) => "–".to_owned(),
-    }
+pub(super) fn next_fee(pool: &MempoolSummary) -> String {
+    pool.next_rate.map_or_else(|| "–".to_owned(), text::rate)
+}
+
+fn range(part: Part) -> String {
+    format!(
+        "{}–{} / {}",
+        part.end.min(part.first + 1),
+        part.end,
+        part.count
+    )
 }
 
 /// How long ago a transaction was seen first.
-pub(super) fn since(view: &TxView, now: i64, t: &Texts) -> Html {
-    match view.status {
+pub(super) fn since(tx: &ListedTx, now: i64, t: &Texts) -> Html {
+    match tx.view.status {
         TxStatus::Mempool { seen_at } => html::age(seen_at, now, t),
         _ => Html::default(),
-    }
-}
-
-/// The transactions that a page lists: the newest, or some of all in the order in which miners take them.
-struct ListPart {
-    views: Vec<TxView>,
-    range: Option<String>,
-    earlier: Option<String>,
-    later: Option<String>,
-}
-
-impl ListPart {
-    fn of(pool: &PoolView, from: Option<usize>) -> Self {
-        let Some(from) = from else {
-            let newest = pool.recent().take(LATEST);
-            return Self {
-                views: newest.map(|it| Snapshot::pool_view(it)).collect(),
-                range: None,
-                earlier: None,
-                later: None,
-            };
-        };
-        let order = &pool.projection().order;
-        let from = from.min(order.len().saturating_sub(1)) / ROWS * ROWS;
-        let end = (from + ROWS).min(order.len());
-        let views = order[from..end].iter().filter_map(|txid| pool.get(txid));
-        let href = |from: usize| format!("/mempool?from={from}#latest");
-        Self {
-            views: views.map(|it| Snapshot::pool_view(it)).collect(),
-            range: Some(format!("{}–{end} / {}", end.min(from + 1), order.len())),
-            earlier: (from > 0).then(|| href(from - ROWS)),
-            later: (end < order.len()).then(|| href(end)),
-        }
     }
 }
 
@@ -154,9 +126,9 @@ struct Histogram {
     steps: Vec<Step>,
 }
 
-fn histogram(pool: &PoolView, t: &Texts) -> Html {
+fn histogram(rates: &[(f64, u64)], t: &Texts) -> Html {
     let mut sums = [0u64; STEPS.len()];
-    for (rate, vsize) in pool.histogram().rates() {
+    for &(rate, vsize) in rates {
         let step = STEPS.iter().rposition(|least| rate >= *least).unwrap_or(0);
         sums[step] += vsize;
     }

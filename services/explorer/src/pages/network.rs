@@ -4,10 +4,9 @@
 
 mod actions;
 mod diagram;
-mod experiments;
-mod sides;
+
 mod timeline;
-mod wallet_actions;
+
 mod wallets;
 
 use askama::Template;
@@ -15,12 +14,9 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::Response;
 use synod_api::control::{NetworkSnapshot, NodeState};
-use synod_explorer_index::snapshot::Snapshot;
-use synod_explorer_index::store::Tip;
-use synod_explorer_index::text;
 
 pub(super) use self::actions::act;
-use self::sides::SideCard;
+
 use self::timeline::TimelineRow;
 use self::wallets::ShownWallets;
 use super::block::proposers::Proposers;
@@ -28,13 +24,16 @@ use super::frame::failure::{PageResult, page_or_error};
 use super::frame::html::{self, Html};
 use super::frame::page::{Page, Visit, respond};
 use super::home::consensus_card::ConsensusCard;
-use super::home::{paced_blocks, recent_blocks};
-use super::reorgs::node_tips::Standing;
-use crate::state::Explorer;
-use crate::state::monitor::{ProducerSample, Sample};
+use crate::views::network::sides::SideCard;
+use crate::views::network::tips::Standing;
+use crate::views::network::{NetworkView, Operated};
+
+use super::reorgs::node_tips;
+use crate::state::monitor::ProducerSample;
 use crate::texts::Texts;
+use crate::views::Views;
 use crate::views::network::progress::ProgressLabel;
-use crate::views::network::topology::{self, SeenNode, Topology};
+use crate::views::network::topology::{SeenNode, Topology};
 
 #[derive(Template)]
 #[template(path = "network.html")]
@@ -86,27 +85,8 @@ struct NodeCard {
 }
 
 impl NodeCard {
-    /// `known` is the explorer's height before the nodes were queried; a later block makes no node late.
-    async fn of(
-        seen: SeenNode,
-        known: u32,
-        snapshot: &mut Snapshot,
-        proposers: &Proposers,
-        t: &Texts,
-    ) -> Self {
-        let behind = |height| Standing::Behind(known.saturating_sub(height));
-        let (standing, tip) = match (seen.height, seen.hash) {
-            (Some(height), Some(hash)) => {
-                let tip = Tip { height, hash };
-                let (standing, link) = Standing::of(seen.node.as_ref(), tip, snapshot).await;
-                match standing {
-                    Standing::Behind(_) => (Some(behind(height)), link),
-                    other => (Some(other), link),
-                }
-            }
-            (height, _) => (height.map(behind), Html::default()),
-        };
-        let (class, state) = match (seen.state, standing) {
+    fn of(seen: SeenNode, proposers: &Proposers, t: &Texts) -> Self {
+        let (class, state) = match (seen.state, seen.standing) {
             (NodeState::Stopped, _) => ("off", t.network_page.node_stopped.to_owned()),
             (NodeState::Paused, _) => ("pending", t.network_page.node_paused.to_owned()),
             _ if !seen.is_reachable => ("off", t.unreachable.to_owned()),
@@ -122,10 +102,8 @@ impl NodeCard {
         let fault: Vec<String> = delay.into_iter().chain(loss).collect();
         let has_latest = !seen.producers.is_empty() && matches!(own, Some((0, _)));
         Self {
-            height: seen
-                .height
-                .map_or_else(|| "–".to_owned(), |it| text::grouped(it.into())),
-            tip,
+            height: node_tips::height(&seen),
+            tip: node_tips::tip(&seen),
             class,
             state,
             role: seen
@@ -156,7 +134,7 @@ impl NodeCard {
 /// During a partition or a halt, having the explorer's tip says little about a node, so it gets the state of its side.
 fn describe(seen: &SeenNode, standing: Standing, t: &Texts) -> (&'static str, String) {
     let Some(progress) = seen.progress else {
-        return standing.describe(t.network_page.in_sync, t);
+        return node_tips::describe(standing, t.network_page.in_sync, t);
     };
     let label = ProgressLabel::new(progress, t);
     match standing {
@@ -166,16 +144,14 @@ fn describe(seen: &SeenNode, standing: Standing, t: &Texts) -> (&'static str, St
 }
 
 /// Shows the network.
-pub(super) async fn network(State(explorer): State<Explorer>, visit: Visit) -> Response {
+pub(super) async fn network(State(explorer): State<Views>, visit: Visit) -> Response {
     let outcome = show(&explorer, &visit).await;
     page_or_error(&explorer, &visit, outcome)
 }
 
-async fn show(explorer: &Explorer, visit: &Visit) -> PageResult {
+async fn show(explorer: &Views, visit: &Visit) -> PageResult {
     let t = visit.language.texts();
-    let known = explorer.snapshot().await?.tip.height;
-    let sample = explorer.sample_network().await;
-    let sample: Option<&Sample> = sample.as_deref();
+    let found = NetworkView::load(explorer, visit.is_operator(), t).await?;
     let page = Page::new(explorer, visit, t.network)
         .in_section("network")
         .api("/v1/network".to_owned());
@@ -183,19 +159,18 @@ async fn show(explorer: &Explorer, visit: &Visit) -> PageResult {
         nodes: seen,
         links,
         omitted_count,
-    } = topology::read(explorer, sample, page.t).await;
-    let controls = Controls::of(explorer, &page, &seen).await;
-    let mut snapshot = explorer.snapshot().await?;
-    let (blocks, first) = recent_blocks(&mut snapshot).await?;
-    let paced = paced_blocks(&blocks, first.as_ref());
-    let consensus = ConsensusCard::of(explorer, &mut snapshot, &page, &paced).await?;
+    } = found.topology;
+    let controls = found
+        .operated
+        .map(|it| Controls::of(it, explorer, &page, &seen));
+    let consensus = ConsensusCard::of(explorer, &found.consensus, &page);
     let names: Vec<String> = seen.iter().map(|it| it.name.clone()).collect();
     let mut nodes = Vec::new();
     for (index, seen) in seen.into_iter().enumerate() {
         let is_linked = |other: &usize| links.contains(&(index.min(*other), index.max(*other)));
         let linked = (0..names.len()).filter(is_linked);
         let linked: Vec<Html> = linked.map(|it| html::short(&names[it])).collect();
-        let mut card = NodeCard::of(seen, known, &mut snapshot, &consensus.proposers, t).await;
+        let mut card = NodeCard::of(seen, &consensus.proposers, t);
         card.links = linked;
         nodes.push(card);
     }
@@ -206,28 +181,22 @@ async fn show(explorer: &Explorer, visit: &Visit) -> PageResult {
         consensus,
         nodes,
         controls,
-        sides: sample
-            .map(|sample| sides::cards(sample, t))
-            .unwrap_or_default(),
-        producers: sample
-            .map(|sample| sample.producers.clone())
-            .unwrap_or_default(),
+        sides: found.sides,
+        producers: found.producers,
     };
     Ok(respond(StatusCode::OK, &page))
 }
 
 impl Controls {
-    async fn of(explorer: &Explorer, page: &Page, nodes: &[SeenNode]) -> Option<Self> {
-        let console = explorer.console.as_ref()?;
-        let saved = console.operator.control.snapshots().await;
+    fn of(operated: Operated, explorer: &Views, page: &Page, nodes: &[SeenNode]) -> Self {
         let is_faulty = |it: &SeenNode| it.side > 0 || it.delay_ms + it.drop_percent > 0;
-        Some(Self {
-            timeline: timeline::rows(explorer, page.t),
-            interfaces: console.interfaces.clone(),
+        Self {
+            timeline: timeline::rows(&operated.timeline, explorer, page.t),
+            interfaces: operated.interfaces,
             has_faults: nodes.iter().any(is_faulty),
             is_mined: !page.has_validators && !page.has_members,
-            snapshots: saved.map(|it| it.snapshots).unwrap_or_default(),
-            demo: ShownWallets::read(explorer, console, page).await,
-        })
+            snapshots: operated.snapshots,
+            demo: ShownWallets::of(operated.wallets.as_ref(), explorer, page),
+        }
     }
 }

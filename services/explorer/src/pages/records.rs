@@ -16,10 +16,10 @@ use super::frame::failure::{PageQuery, PageResult, not_found_page, page_or_error
 use super::frame::html::{self, Html};
 use super::frame::page::{Page, Visit, respond};
 use super::frame::parts::{Fact, fact, rich};
-use crate::state::Explorer;
 use crate::texts::Texts;
+use crate::views::Views;
 use crate::views::paths::{ROWS, encode};
-use crate::views::records::find;
+use crate::views::records::Records;
 
 /// Versions on a page of a history, which shows whole values.
 const VERSIONS: usize = 10;
@@ -89,20 +89,20 @@ struct RecordPage {
     later: Option<String>,
 }
 
-fn frame(explorer: &Explorer, visit: &Visit, title: &str, api: String) -> Page {
+fn frame(explorer: &Views, visit: &Visit, title: &str, api: String) -> Page {
     Page::new(explorer, visit, title)
         .in_section("records")
         .api(api)
 }
 
-fn no_such_store(explorer: &Explorer, visit: &Visit) -> Response {
+fn no_such_store(explorer: &Views, visit: &Visit) -> Response {
     let t = visit.language.texts();
     not_found_page(explorer, visit, t.not_found, t.records.no_such_store)
 }
 
 /// Lists the stores.
 pub(crate) async fn stores(
-    State(explorer): State<Explorer>,
+    State(explorer): State<Views>,
     visit: Visit,
     PageQuery(selection): PageQuery<Selection>,
 ) -> Response {
@@ -110,9 +110,12 @@ pub(crate) async fn stores(
     page_or_error(&explorer, &visit, outcome)
 }
 
-async fn show_stores(explorer: &Explorer, visit: &Visit, after: &str) -> PageResult {
+async fn show_stores(explorer: &Views, visit: &Visit, after: &str) -> PageResult {
     let t = visit.language.texts();
-    let found = explorer.snapshot().await?.kv_stores(after, ROWS).await?;
+    let found = Records::current(explorer)
+        .await?
+        .stores(after, ROWS)
+        .await?;
     let row = |store: &RecordStore| StoreRow {
         link: parts::store_link(&store.name),
         owner: parts::writer(explorer, &store.owner),
@@ -129,7 +132,7 @@ async fn show_stores(explorer: &Explorer, visit: &Visit, after: &str) -> PageRes
 
 /// Shows a store with its keys.
 pub(crate) async fn store(
-    State(explorer): State<Explorer>,
+    State(explorer): State<Views>,
     visit: Visit,
     Path(name): Path<String>,
     PageQuery(selection): PageQuery<Selection>,
@@ -139,19 +142,19 @@ pub(crate) async fn store(
 }
 
 async fn show_store(
-    explorer: &Explorer,
+    explorer: &Views,
     visit: &Visit,
     name: String,
     selection: Selection,
 ) -> PageResult {
-    let (t, mut snapshot) = (visit.language.texts(), explorer.snapshot().await?);
-    let Some(store) = find(&mut snapshot, &name).await? else {
+    let (t, mut snapshot) = (visit.language.texts(), Records::current(explorer).await?);
+    let Some(store) = snapshot.find(&name).await? else {
         return Ok(no_such_store(explorer, visit));
     };
     let (prefix, after) = (selection.prefix, key_of_cursor(&selection.cursor));
     let after = after.as_deref().filter(|key| !key.is_empty());
-    let found = snapshot.kv_records(&store, &prefix, after, ROWS).await?;
-    let mut deleted = snapshot.kv_deleted_keys(&store, ROWS).await?;
+    let found = snapshot.records(&store, &prefix, after, ROWS).await?;
+    let mut deleted = snapshot.deleted_keys(&store, ROWS).await?;
     deleted.retain(|key| key.starts_with(&prefix));
     let row = |record: &Record| KeyRow {
         key: parts::key_link(&name, &record.key),
@@ -192,7 +195,7 @@ async fn show_store(
 
 /// Shows the versions of a key.
 pub(crate) async fn record(
-    State(explorer): State<Explorer>,
+    State(explorer): State<Views>,
     visit: Visit,
     Path(name): Path<String>,
     PageQuery(selection): PageQuery<Selection>,
@@ -202,17 +205,17 @@ pub(crate) async fn record(
 }
 
 async fn show_record(
-    explorer: &Explorer,
+    explorer: &Views,
     visit: &Visit,
     name: &str,
     selection: &Selection,
 ) -> PageResult {
-    let (t, mut snapshot) = (visit.language.texts(), explorer.snapshot().await?);
-    let Some(store) = find(&mut snapshot, name).await? else {
+    let (t, mut snapshot) = (visit.language.texts(), Records::current(explorer).await?);
+    let Some(store) = snapshot.find(name).await? else {
         return Ok(no_such_store(explorer, visit));
     };
     let (key, before) = (&selection.key, selection.cursor.parse().ok());
-    let Some(found) = snapshot.kv_history(&store, key, before, VERSIONS).await? else {
+    let Some(found) = snapshot.history(&store, key, before, VERSIONS).await? else {
         return Ok(not_found_page(
             explorer,
             visit,
@@ -240,14 +243,14 @@ async fn show_record(
     Ok(respond(StatusCode::OK, &page))
 }
 
-fn version_card(explorer: &Explorer, record: &Record, is_current: bool, t: &Texts) -> VersionCard {
+fn version_card(explorer: &Views, record: &Record, is_current: bool, t: &Texts) -> VersionCard {
     let mut facts = vec![
         rich(t.version, html::link("tx", &record.version.to_string())),
         rich(t.records.writer, parts::writer(explorer, &record.writer)),
     ];
     facts.extend(record.height.map(|it| rich(t.block, html::height_link(it))));
     let time = record.time.and_then(|it| i64::try_from(it).ok());
-    facts.extend(time.map(|it| rich(t.time, html::age(it, explorer.clock.now(), t))));
+    facts.extend(time.map(|it| rich(t.time, html::date_and_age(it, explorer.clock.now(), t))));
     let size = |value: &String| synod_explorer_index::text::bytes(value.len() as u64);
     facts.extend(record.value.as_ref().map(|it| fact(t.size, size(it))));
     VersionCard {

@@ -4,15 +4,12 @@ pub(crate) mod fork_tree;
 pub(crate) mod node_tips;
 pub(crate) mod reorg_payments;
 
-use std::ops::Range;
-
 use askama::Template;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use axum::response::Response;
 use serde::Deserialize;
-use synod_explorer_index::explore::{DroppedTxStatus, ExploreError};
-use synod_explorer_index::snapshot::Snapshot;
+use synod_explorer_index::explore::DroppedTxStatus;
 use synod_explorer_index::store::ReorgRecord;
 use synod_explorer_index::text;
 
@@ -20,20 +17,15 @@ use self::node_tips::TipRow;
 use super::frame::failure::{PageQuery, PageResult, not_found_page, page_or_error};
 use super::frame::html::{self, Html};
 use super::frame::page::{Page, Visit, respond};
-use super::frame::table::{BATCH, Columns, last_of_full, plain, stream};
-use crate::state::Explorer;
+use super::frame::table::{Columns, plain, stream};
 use crate::texts::Texts;
+use crate::views::Views;
 use crate::views::filter::Dates;
+use crate::views::network::tips::tips;
+use crate::views::paging::Part;
 use crate::views::paths::ROWS;
+use crate::views::reorgs::{self, DroppedTx, Reorg, ReorgLog, TREE};
 
-/// Reorganizations on one page, dropped transactions on the page of one, and those that are listed with each of them.
-const PAGE: u32 = ROWS as u32;
-const DROPPED: u32 = 5;
-/// Dropped transactions of the whole log's page.
-const MAX_LISTED: usize = ROWS;
-/// Reorganizations and blocks of the tree.
-const TREE: usize = 12;
-const TREE_BLOCKS: u32 = 200;
 /// Blocks of a branch that the diagram shows.
 const SHOWN: u32 = 8;
 
@@ -90,6 +82,13 @@ struct ReorgPage {
 }
 
 impl ReorgRow {
+    fn with_dropped(reorg: &Reorg, now: i64, t: &Texts) -> Self {
+        Self {
+            dropped: reorg.dropped.iter().map(|it| dropped(it, t)).collect(),
+            ..Self::of(&reorg.record, now, t)
+        }
+    }
+
     pub(super) fn of(record: &ReorgRecord, now: i64, t: &Texts) -> Self {
         Self {
             id: record.id,
@@ -110,7 +109,7 @@ impl ReorgRow {
 
 /// Shows the reorganizations.
 pub(crate) async fn reorgs(
-    State(explorer): State<Explorer>,
+    State(explorer): State<Views>,
     visit: Visit,
     PageQuery(cursor): PageQuery<Cursor>,
     PageQuery(dates): PageQuery<Dates>,
@@ -119,42 +118,28 @@ pub(crate) async fn reorgs(
     page_or_error(&explorer, &visit, outcome)
 }
 
-async fn show(
-    explorer: &Explorer,
-    visit: &Visit,
-    dates: &Dates,
-    before: Option<i64>,
-) -> PageResult {
+async fn show(explorer: &Views, visit: &Visit, dates: &Dates, before: Option<i64>) -> PageResult {
     let (t, now) = (visit.language.texts(), explorer.clock.now());
-    let mut snapshot = explorer.snapshot().await?;
-    let records = snapshot
-        .reader
-        .reorgs_in(dates.seconds(), before, PAGE)
-        .await?;
-    let last = records.last().filter(|_| records.len() == PAGE as usize);
-    let older = last
-        .map(|record| plain(record.id))
-        .map(|id| dates.link("/reorgs", &[("before", Some(id.as_str()))], None));
-    let mut rows = Vec::with_capacity(records.len());
-    let mut listed = 0;
-    for record in &records {
-        let mut row = ReorgRow::of(record, now, t);
-        if listed < MAX_LISTED {
-            row.dropped = dropped(&mut snapshot, record.id, 0, DROPPED, t).await?;
-            listed += row.dropped.len();
-        }
-        rows.push(row);
-    }
-    let newest = &records[..records.len().min(TREE)];
-    let oldest = newest.last().map_or(i64::MAX, |record| record.id);
-    let stale = snapshot.reader.stale_since(oldest, TREE_BLOCKS).await?;
+    let (nodes, log) = (
+        tips(explorer).await?,
+        ReorgLog::load(explorer, dates, before).await?,
+    );
+    let older = log
+        .next_before
+        .map(|id| dates.link("/reorgs", &[("before", Some(&plain(id)))], None));
+    let rows = log
+        .reorgs
+        .iter()
+        .map(|reorg| ReorgRow::with_dropped(reorg, now, t))
+        .collect();
+    let newest = Vec::from_iter(log.reorgs.iter().take(TREE).map(|it| it.record.clone()));
     let page = Page::new(explorer, visit, t.reorgs)
         .in_section("reorgs")
         .api(dates.link("/v1/reorgs", &[], None));
     let page = ReorgsPage {
         page,
-        tree: fork_tree::draw(newest, &stale, snapshot.tip.height, t),
-        tips: TipRow::list(explorer, &mut snapshot, t).await,
+        tree: fork_tree::draw(&newest, &log.stale, log.tip_height, t),
+        tips: nodes.iter().map(|node| TipRow::of(node, t)).collect(),
         form: dates.form("/reorgs", t),
         csv: dates.link("/reorgs.csv", &[], None),
         has_dates: dates.is_given(),
@@ -173,45 +158,45 @@ pub(crate) struct ListStart {
 
 /// Shows one reorganization with what became of each payment.
 pub(crate) async fn reorg(
-    State(explorer): State<Explorer>,
+    State(explorer): State<Views>,
     visit: Visit,
     Path(id): Path<String>,
     PageQuery(start): PageQuery<ListStart>,
 ) -> Response {
-    let outcome = show_one(&explorer, &visit, id.parse().ok(), start.from).await;
+    let outcome = show_one(&explorer, &visit, id.parse().unwrap_or(-1), start.from).await;
     page_or_error(&explorer, &visit, outcome)
 }
 
-async fn show_one(explorer: &Explorer, visit: &Visit, id: Option<i64>, from: u32) -> PageResult {
+async fn show_one(explorer: &Views, visit: &Visit, id: i64, from: u32) -> PageResult {
     let (t, now) = (visit.language.texts(), explorer.clock.now());
-    let mut snapshot = explorer.snapshot().await?;
-    let before = id.and_then(|id| id.checked_add(1));
-    let found = snapshot.reader.reorgs(before, 1).await?.pop();
-    let Some(record) = found.filter(|record| Some(record.id) == id) else {
+    let from = from / ROWS as u32 * ROWS as u32;
+    let Some(reorg) = reorgs::one(explorer, id, from).await? else {
         return Ok(not_found_page(explorer, visit, t.reorgs, t.not_found_text));
     };
-    let mut row = ReorgRow::of(&record, now, t);
-    row.dropped = dropped(&mut snapshot, record.id, from, PAGE, t).await?;
-    let href = |from: u32| format!("/reorg/{}?from={from}", record.id);
-    let end = from.saturating_add(PAGE);
+    let (record, row) = (&reorg.record, ReorgRow::with_dropped(&reorg, now, t));
+    let (part, href) = (Part::with(from as usize, record.dropped as usize), |from| {
+        format!("/reorg/{id}?from={from}")
+    });
     let title = format!("{} {}", t.reorg, record.id);
     let page = Page::new(explorer, visit, title).in_section("reorgs");
     let page = ReorgPage {
         page: page.api(format!("/v1/reorgs?limit=1&before={}", record.id + 1)),
         row,
-        earlier: (from > 0).then(|| href(from.saturating_sub(PAGE))),
-        later: (end < record.dropped).then(|| href(end)),
+        earlier: part.earlier().map(href),
+        later: part.later().map(href),
     };
     Ok(respond(StatusCode::OK, &page))
 }
 
 /// Offers the reorganizations of a period as a table.
 pub(crate) async fn table(
-    State(explorer): State<Explorer>,
+    State(explorer): State<Views>,
     visit: Visit,
     PageQuery(dates): PageQuery<Dates>,
 ) -> Response {
-    let outcome = write_table(&explorer, &dates).await;
+    let outcome = reorgs::all(&explorer, &dates)
+        .await
+        .map(|rows| stream("reorgs", COLUMNS, rows));
     page_or_error(&explorer, &visit, outcome)
 }
 
@@ -228,53 +213,23 @@ const COLUMNS: Columns<'_, ReorgRecord> = &[
     ("node_changed", &|row| plain(row.is_node_change)),
 ];
 
-async fn write_table(explorer: &Explorer, dates: &Dates) -> PageResult {
-    let Range { start, end } = dates.seconds();
-    let read = move |mut snapshot: Snapshot, before| async move {
-        let rows = snapshot
-            .reader
-            .reorgs_in(start..end, Some(before), BATCH)
-            .await?;
-        let next = last_of_full(&rows).map(|row| row.id);
-        Ok((rows, next))
+/// Says what became of a transaction that a reorganization took off.
+fn dropped((it, status): &DroppedTx, t: &Texts) -> DroppedRow {
+    let fate = match *status {
+        DroppedTxStatus::Confirmed { height } => {
+            html::labeled(t.dropped_confirmed, html::height_link(height))
+        }
+        DroppedTxStatus::Mempool => html::badge("pending", t.dropped_mempool),
+        DroppedTxStatus::Replaced { by } => html::labeled(
+            &format!("{}:", t.dropped_replaced),
+            html::link("tx", &by.to_string()),
+        ),
+        DroppedTxStatus::Gone => html::badge("quiet", t.dropped_gone),
     };
-    stream(
-        explorer,
-        "reorgs",
-        COLUMNS,
-        (explorer.snapshot().await?, i64::MAX),
-        read,
-    )
-    .await
-}
-
-/// Says what became of some of the transactions that a reorganization took off.
-async fn dropped(
-    snapshot: &mut Snapshot,
-    reorg: i64,
-    from: u32,
-    limit: u32,
-    t: &Texts,
-) -> Result<Vec<DroppedRow>, ExploreError> {
-    let mut rows = Vec::new();
-    for it in snapshot.reader.dropped_by(reorg, from, limit).await? {
-        let fate = match snapshot.dropped_tx_status(it).await? {
-            DroppedTxStatus::Confirmed { height } => {
-                html::labeled(t.dropped_confirmed, html::height_link(height))
-            }
-            DroppedTxStatus::Mempool => html::badge("pending", t.dropped_mempool),
-            DroppedTxStatus::Replaced { by } => html::labeled(
-                &format!("{}:", t.dropped_replaced),
-                html::link("tx", &by.to_string()),
-            ),
-            DroppedTxStatus::Gone => html::badge("quiet", t.dropped_gone),
-        };
-        rows.push(DroppedRow {
-            link: html::link("tx", &it.txid.to_string()),
-            fate,
-        });
+    DroppedRow {
+        link: html::link("tx", &it.txid.to_string()),
+        fate,
     }
-    Ok(rows)
 }
 
 /// A block of a branch.

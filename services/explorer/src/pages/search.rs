@@ -10,8 +10,8 @@ use serde::Deserialize;
 use super::frame::failure::{PageQuery, error_page};
 use super::frame::html::{self, Html};
 use super::frame::page::{Page, Visit, respond};
-use crate::state::Explorer;
 use crate::texts::Texts;
+use crate::views::Views;
 use crate::views::paths::encode;
 use crate::views::search::input::{trimmed, unquoted};
 use crate::views::search::{Hit, HitKind, Outcome, PaymentState, resolve};
@@ -85,7 +85,7 @@ impl SearchPage {
 
 /// Leads to the page of what is looked for. It also responds to every page whose URL had a secret.
 pub(crate) async fn search(
-    State(explorer): State<Explorer>,
+    State(explorer): State<Views>,
     mut visit: Visit,
     removed: Option<Extension<SecretRemoved>>,
     PageQuery(query): PageQuery<SearchParameters>,
@@ -108,7 +108,7 @@ pub(crate) async fn search(
     show(&explorer, &visit, &trimmed(&typed), outcome)
 }
 
-fn show(explorer: &Explorer, visit: &Visit, query: &str, outcome: Outcome) -> Response {
+fn show(explorer: &Views, visit: &Visit, query: &str, outcome: Outcome) -> Response {
     let t = visit.language.texts();
     let (title, status) = match outcome.hits.len() {
         0 => (t.search_none, StatusCode::NOT_FOUND),

@@ -13,13 +13,14 @@ pub(crate) mod tables;
 mod validator;
 pub(crate) mod validators;
 
+use std::fmt::Display;
+
 use askama::Template;
 use axum::http::StatusCode;
 use axum::response::Response;
 use synod_api::{ClientError, KeyHashHex};
 use synod_explorer_index::names::Names;
 use synod_explorer_index::text;
-use synod_seal::DelegateHash;
 
 pub(super) use self::downloads::staker_table;
 pub(super) use self::evidence::{evidence, table as evidence_table};
@@ -32,9 +33,10 @@ pub(super) use self::validators::{slots_table, table as validators_table, valida
 use super::frame::failure::{error_page, not_found_page};
 use super::frame::html::{self, Html};
 use super::frame::page::Visit;
-use crate::state::Explorer;
+use super::frame::parts::link_by_name;
 use crate::state::refusal::Refusal;
 use crate::texts::Texts;
+use crate::views::Views;
 use crate::views::stake::HistoryError;
 
 /// What a page about stake could not be made for.
@@ -57,7 +59,7 @@ impl From<ClientError> for StakeError {
 }
 
 /// The page that says that the node is unreachable.
-fn node_unreachable_page(explorer: &Explorer, visit: &Visit) -> Response {
+fn node_unreachable_page(explorer: &Views, visit: &Visit) -> Response {
     let refusal = Refusal {
         status: StatusCode::SERVICE_UNAVAILABLE,
         text: "the node is unreachable".to_owned(),
@@ -65,11 +67,7 @@ fn node_unreachable_page(explorer: &Explorer, visit: &Visit) -> Response {
     error_page(explorer, visit, refusal)
 }
 
-pub(super) fn history_error_page(
-    explorer: &Explorer,
-    visit: &Visit,
-    error: HistoryError,
-) -> Response {
+pub(super) fn history_error_page(explorer: &Views, visit: &Visit, error: HistoryError) -> Response {
     let t = visit.language.texts();
     let text = match error {
         HistoryError::NoStake => t.no_validators,
@@ -80,20 +78,18 @@ pub(super) fn history_error_page(
 }
 
 /// A link to the page of a stake owner.
-pub(super) fn owner_link(owner: impl std::fmt::Display, names: &Names) -> Html {
-    let hash = owner.to_string();
-    html::named_link("owner", &hash, names.of(&hash).as_deref())
+pub(super) fn owner_link(owner: impl Display, names: &Names) -> Html {
+    link_by_name("owner", owner, names)
 }
 
 /// A validator by its name, or by its hash where it has none, with a link to its page.
-fn validator_link(delegate: KeyHashHex, name: Option<&str>) -> Html {
-    html::named_link("validator", &delegate.to_string(), name)
+pub(super) fn validator_link(delegate: impl Display, names: &Names) -> Html {
+    link_by_name("validator", delegate, names)
 }
 
-/// A link to the validator of a stake output.
-pub(super) fn delegate_link(delegate: DelegateHash, names: &Names) -> Html {
-    let hash = delegate.to_string();
-    html::named_link("validator", &hash, names.of(&hash).as_deref())
+/// The same name as a cell of a CSV file.
+fn validator_name(delegate: KeyHashHex, names: &Names) -> String {
+    super::frame::table::name(names.of_validator(&delegate.to_string()))
 }
 
 /// A slot's time: how long until then, or since.

@@ -1,6 +1,7 @@
 //! `GET /tx/{txid}`.
 
 pub(crate) mod channel;
+pub(crate) mod columns;
 pub(crate) mod conflicts;
 pub(crate) mod flow;
 pub(crate) mod inputs_outputs;
@@ -13,12 +14,12 @@ pub(crate) mod tx_tables;
 
 use askama::Template;
 use axum::extract::Path;
+use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Redirect, Response};
 use serde::Deserialize;
 use synod_explorer_index::explore::{Outspend, Settlement, TxStatus, TxView};
 use synod_explorer_index::pool::is_replaceable;
-use synod_explorer_index::snapshot::Snapshot;
 use synod_explorer_index::store::Dropped;
 use synod_explorer_index::text;
 use synod_primitives::{OutPoint, Txid};
@@ -26,18 +27,18 @@ use synod_primitives::{OutPoint, Txid};
 use self::conflicts::Conflicts;
 use self::inputs_outputs::{InputItem, OutputItem, lock_time};
 use self::relatives::Relatives;
-use self::summary::Progress;
+
 use super::frame::failure::{PageQuery, PageResult, not_found_page, page_or_error};
 use super::frame::html::{self, Html};
 use super::frame::naming::Naming;
 use super::frame::page::{Page, Visit, respond};
 use super::frame::parts::{Fact, depth, fact, mono, rich};
 use super::records::WriteCard;
-use crate::state::Explorer;
-use crate::state::access::WithRole;
 use crate::texts::Texts;
+use crate::views::Views;
+use crate::views::paging;
 use crate::views::paths::{ROWS, output_path};
-use crate::views::transactions::find;
+use crate::views::transactions::page::TransactionView;
 
 /// Which inputs and outputs are asked for: one of each, which the page then has.
 #[derive(Clone, Copy, Deserialize)]
@@ -60,17 +61,16 @@ struct Part {
 impl Part {
     /// The part of `count` that holds a row, or the last one; `href` leads to the part of another row.
     fn with(row: usize, count: usize, href: impl Fn(usize) -> String) -> Self {
-        let first = row.min(count.saturating_sub(1)) / ROWS * ROWS;
-        let (end, all) = ((first + ROWS).min(count), text::grouped(count as u64));
+        let (part, all) = (paging::Part::with(row, count), text::grouped(count as u64));
         Self {
-            first,
+            first: part.first,
             range: if count <= ROWS {
                 all
             } else {
-                format!("{first}–{} / {all}", end - 1)
+                format!("{}–{} / {all}", part.first, part.end - 1)
             },
-            earlier: (first > 0).then(|| href(first - ROWS)),
-            later: (end < count).then(|| href(end)),
+            earlier: part.earlier().map(&href),
+            later: part.later().map(href),
         }
     }
 }
@@ -130,7 +130,7 @@ struct UnknownPage {
 
 /// Shows a transaction, or redirects `TXID:N` to that output.
 pub(crate) async fn transaction(
-    WithRole(explorer): WithRole,
+    State(explorer): State<Views>,
     visit: Visit,
     Path(txid): Path<String>,
     PageQuery(rows): PageQuery<RowsQuery>,
@@ -146,52 +146,48 @@ pub(crate) async fn transaction(
     page_or_error(&explorer, &visit, outcome)
 }
 
-async fn show(explorer: &Explorer, visit: &Visit, txid: Txid, rows: RowsQuery) -> PageResult {
+async fn show(explorer: &Views, visit: &Visit, txid: Txid, rows: RowsQuery) -> PageResult {
     let (t, now) = (visit.language.texts(), explorer.clock.now());
-    let mut snapshot = explorer.snapshot().await?;
-    let dropped = snapshot.reader.last_drop(txid).await?;
-    let Some(view) = find(&mut snapshot, txid, dropped).await? else {
+    let Some(found) = TransactionView::load(explorer, txid).await? else {
         let page = Page::new(explorer, visit, t.unknown_tx);
         let txid = txid.to_string();
         return Ok(respond(StatusCode::NOT_FOUND, &UnknownPage { page, txid }));
     };
-    let rivals = Conflicts::of(&mut snapshot, &view, now, t).await?;
-    let spends = snapshot.outspends(&view).await?;
-    let channel = channel::explain(&mut snapshot, &view.transaction, &spends, t).await?;
-    let write = WriteCard::of(explorer, &mut snapshot, &view, t).await?;
-    let settlement = snapshot.settlement(&view).await?;
-    let progress = Progress::of(explorer, &snapshot, t);
-    let words = rivals.fate.clone();
-    let words = words.unwrap_or_else(|| progress.words(&view));
+    let (view, settlement) = (&found.tx.view, &found.settlement);
+    let rivals = Conflicts::of(&found, now, t);
+    let words = rivals
+        .fate
+        .clone()
+        .unwrap_or_else(|| summary::state(found.tx.stage, t));
     let name = explorer.names.of(&txid.to_string());
     let named = name.as_ref().map(|name| fact(t.name, name));
-    let facts = facts(&snapshot, &view, now, t);
+    let (channel, facts) = (channel::explain(&found, t), facts(&found, now, t));
     let page = TransactionPage {
         page: Page::new(explorer, visit, t.transaction)
             .in_section("transactions")
             .api(format!("/v1/transactions/{txid}")),
         txid: txid.to_string(),
-        state: state(explorer, &snapshot, &view, &settlement, t),
-        receipt: receipt::draw(&view, &settlement, words.clone(), explorer, t),
-        summary: progress.sentence(&view, words),
+        state: state(explorer, found.tip_height, view, settlement, t),
+        receipt: receipt::draw(view, settlement, words.clone(), explorer, t),
+        summary: summary::sentence(view, words, explorer, t),
         is_confirmed: matches!(view.status, TxStatus::Confirmed { .. }),
-        is_known_to_api: !receipt::is_gone(&view),
+        is_known_to_api: !receipt::is_gone(view),
         facts: named.into_iter().chain(channel).chain(facts).collect(),
-        more: more(&view, dropped, t),
-        flow: flow::draw(&view, t),
-        merkle_path: merkle_path::draw(&mut snapshot, &view, t).await?,
-        relatives: Relatives::of(&snapshot, &view, t),
-        ends: ends(explorer, &view, &spends, &settlement, rows, t),
+        more: more(view, found.dropped, t),
+        flow: flow::draw(view, t),
+        merkle_path: merkle_path::draw(&found, t),
+        relatives: found.family.as_ref().map(|family| Relatives::of(family, t)),
+        ends: ends(explorer, view, &found.spends, settlement, rows, t),
         rivals,
-        write,
-        naming: Naming::new(explorer, "tx", &txid.to_string(), name),
+        write: WriteCard::of(explorer, view, found.write.as_ref(), t),
+        naming: Naming::new(visit, "tx", &txid.to_string(), name),
     };
     Ok(respond(StatusCode::OK, &page))
 }
 
 /// Lists the inputs and outputs that are asked for.
 fn ends(
-    explorer: &Explorer,
+    explorer: &Views,
     view: &TxView,
     spends: &[Option<Outspend>],
     settlement: &Settlement,
@@ -222,19 +218,13 @@ fn ends(
     }
 }
 
-fn state(
-    explorer: &Explorer,
-    snapshot: &Snapshot,
-    view: &TxView,
-    settlement: &Settlement,
-    t: &Texts,
-) -> Html {
+fn state(explorer: &Views, tip: u32, view: &TxView, settlement: &Settlement, t: &Texts) -> Html {
     match view.status {
         TxStatus::Confirmed { number, .. } => {
-            if explorer.follower.final_height().is_some() {
-                return depth(explorer, number.height(), snapshot.tip.height, t);
+            if explorer.final_height().is_some() {
+                return depth(explorer, number.height(), tip, t);
             }
-            let depth = snapshot.tip.height - number.height() + 1;
+            let depth = tip - number.height() + 1;
             let words = format!("✓ {} · {}", t.confirmed, text::grouped(u64::from(depth)));
             html::badge("ok", &words)
         }
@@ -243,8 +233,8 @@ fn state(
     }
 }
 
-fn facts(snapshot: &Snapshot, view: &TxView, now: i64, t: &Texts) -> Vec<Fact> {
-    let mut facts = Vec::new();
+fn facts(found: &TransactionView, now: i64, t: &Texts) -> Vec<Fact> {
+    let (view, mut facts) = (&found.tx.view, Vec::new());
     match view.status {
         TxStatus::Confirmed {
             number,
@@ -262,11 +252,11 @@ fn facts(snapshot: &Snapshot, view: &TxView, now: i64, t: &Texts) -> Vec<Fact> {
         }
         TxStatus::Mempool { seen_at } => {
             facts.push(rich(t.first_seen, html::date_and_age(seen_at, now, t)));
-            let block = snapshot
-                .pool
-                .projection()
-                .block_of(&view.transaction.txid());
-            facts.extend(block.map(|block| fact(t.projected_block, format!("+{}", block + 1))));
+            facts.extend(
+                found
+                    .projected_block
+                    .map(|block| fact(t.projected_block, format!("+{}", block + 1))),
+            );
         }
         TxStatus::Stale => {}
         TxStatus::Left { seen_at, left_at } => {

@@ -2,7 +2,7 @@
 
 use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
-use synod_service::ApiError;
+
 use tokio::net::TcpListener;
 
 use super::Explorer;
@@ -52,6 +52,10 @@ impl Editors {
 }
 
 impl Role {
+    pub(crate) fn may_edit(self) -> bool {
+        self >= Self::Editor
+    }
+
     pub(crate) fn new(explorer: &Explorer, request: &Parts) -> Self {
         if let Some(role) = explorer.proven_role(&request.headers) {
             return role;
@@ -65,39 +69,13 @@ impl Role {
     }
 }
 
-/// The service with the role of the request. A handler that extracts the plain state acts as a viewer.
-pub(crate) struct WithRole(pub(crate) Explorer);
-
-impl FromRequestParts<Explorer> for WithRole {
+impl FromRequestParts<Explorer> for Role {
     type Rejection = std::convert::Infallible;
 
     async fn from_request_parts(
         parts: &mut Parts,
         explorer: &Explorer,
     ) -> Result<Self, Self::Rejection> {
-        Ok(Self(Explorer {
-            role: Role::new(explorer, parts),
-            ..explorer.clone()
-        }))
-    }
-}
-
-/// The service, for a request with its token.
-///
-/// Security: the URLs of webhooks hold secrets, so no role gives access to them.
-pub(crate) struct WithToken(pub(crate) Explorer);
-
-impl FromRequestParts<Explorer> for WithToken {
-    type Rejection = ApiError;
-
-    async fn from_request_parts(parts: &mut Parts, explorer: &Explorer) -> Result<Self, ApiError> {
-        explorer.token.check(&parts.headers)?;
-        Ok(Self(explorer.clone()))
-    }
-}
-
-impl Explorer {
-    pub(crate) fn may_edit(&self) -> bool {
-        self.role >= Role::Editor
+        Ok(Self::new(explorer, parts))
     }
 }

@@ -43,4 +43,11 @@ catalogue! {
     known_snapshot: "A snapshot has this name already.", "已有同名的快照。";
     leased: "A test holds a lease on the network.", "网络正被某个测试租用。";
     timeout: "The time limit has passed, so the result is unknown.", "已超时，因此结果未知。";
+    bad_label_subject: "Line {line} names an address, a transaction or a key that is mistyped, or belongs to another network.", "第 {line} 行的地址、交易或公钥有误，或属于其他网络。";
+    bad_snapshot_name: "A snapshot's name has up to 64 ASCII letters, digits, dots, - and _, and does not begin with a dot.", "快照名称最多 64 个字符，只能包含英文字母、数字、点、- 和 _，且不能以点开头。";
+    bad_partition: "Select at least one node, but not all.", "请至少选择一个节点，但不要全选。";
+    bad_delay: "Select a node, and a delay from 0 to 2000 ms.", "请选择节点，并输入 0 到 2000 毫秒的延迟。";
+    bad_block_count: "Enter a number of blocks from 1 to 100, and no more than the chain has to replace.", "请输入 1 到 100 的区块数；替换区块时不能超过链上已有的区块数。";
+    delivery_failing: "Failing", "投递失败";
+    pending_messages: "Messages waiting:", "待投递消息：";
 }

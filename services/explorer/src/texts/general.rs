@@ -345,7 +345,7 @@ catalogue! {
     health_abandoned: "abandoned chain", "链已废弃";
     health_conflict: "conflicting finality", "最终性冲突";
     cause_isolated: "this explorer's node has lost all its peers", "本浏览器的节点已与所有对等节点断开";
-    cause_lag: "a third of the validators or more are down or unreachable", "至少三分之一的验证者已离线或无法连接";
+    cause_lag: "validators with a third of the voting weight or more are down or unreachable", "占投票权重至少三分之一的验证者已离线或无法连接";
     cause_checkpoint: "the last final block of this explorer's node is too old; the node needs a trusted checkpoint", "本浏览器的节点最近一个最终确定的区块已过旧，节点需要可信检查点";
     cause_abandoned: "the network was recovered, and this explorer's node needs the new chain spec", "网络已执行灾难恢复，本浏览器的节点需要新的链配置";
     cause_conflict: "two blocks are final at the same height; do not rely on payments", "同一高度有两个区块被最终确定，请勿信任当前的支付";

@@ -71,4 +71,7 @@ catalogue! {
     supply: "Supply", "发行总量";
     filter: "Filter", "筛选";
     time_axis: "Time (UTC)", "时间 (UTC)";
+    more_unconfirmed: "Further unconfirmed transactions:", "另有未确认交易：";
+    without_rewards: "This list leaves out block rewards.", "此列表不含区块奖励。";
+    show_rewards: "Show block rewards", "查看区块奖励";
 }

@@ -116,7 +116,7 @@ catalogue! {
     payer: "From", "付款方";
     payee: "To", "收款方";
     pay: "Pay", "转账";
-    unsent: "Not sent yet: no node is reachable. The wallet sends it when a node responds, so do not repeat it.", "尚未发送：没有可连接的节点。节点恢复响应后钱包会自动发送，请勿重复操作。";
+    unsent: "Not sent yet: the explorer's node is stopped, or cut off from the network. The wallet sends it when a node accepts it, so do not repeat it.", "尚未发送：区块浏览器的节点已停止或与网络断开。节点恢复后钱包会自动发送，请勿重复操作。";
     top_up: "Top up", "充值";
     bump: "Bump fee", "追加手续费";
     delegate: "Delegate", "委托质押";

@@ -6,8 +6,9 @@ use synod_primitives::hex;
 use synod_service::{ApiError, Json, Path};
 use utoipa::ToSchema;
 
-use crate::state::Explorer;
 use crate::state::refusal::read_error;
+use crate::views::Views;
+use crate::views::addresses;
 use crate::views::filter::ScriptId;
 
 /// The balance and totals of an address.
@@ -48,12 +49,13 @@ pub(super) fn parse(address: String) -> Result<ScriptId, ApiError> {
     responses((status = 200, description = "The address.", body = AddressBalance)),
 )]
 pub(crate) async fn show(
-    State(explorer): State<Explorer>,
+    State(explorer): State<Views>,
     Path(address): Path<String>,
 ) -> Result<Json<AddressBalance>, ApiError> {
     let script = parse(address)?;
-    let mut snapshot = explorer.snapshot().await.map_err(read_error)?;
-    let sums = snapshot.script_use(&script.key).await.map_err(read_error)?;
+    let sums = addresses::sums(&explorer, &script.key)
+        .await
+        .map_err(read_error)?;
     Ok(Json(AddressBalance {
         name: explorer.names.of(&script.text),
         address: script.is_address.then_some(script.text),

@@ -2,16 +2,15 @@
 
 use axum::extract::State;
 use serde::Serialize;
-use synod_explorer_index::snapshot::Snapshot;
-use synod_explorer_index::store::BlockRecord;
 use synod_service::page::{PageQuery, Paged};
 use synod_service::{ApiError, Json, Path, Query};
 use utoipa::ToSchema;
 
-use crate::state::Explorer;
 use crate::state::refusal::read_error;
-use crate::views::blocks::block_filter::{BlockFilter, read_blocks};
-use crate::views::blocks::{ChainBlock, Coinbases, finalizers, find};
+use crate::views::Views;
+use crate::views::blocks::block::FoundBlock;
+use crate::views::blocks::block_filter::BlockFilter;
+use crate::views::blocks::{ChainBlock, list};
 use crate::views::filter::{Dates, Renamed};
 use crate::views::paths::ROWS;
 
@@ -47,27 +46,17 @@ pub(crate) struct ChainBlockPage {
     responses((status = 200, description = "A page of blocks.", body = ChainBlockPage)),
 )]
 pub(crate) async fn list(
-    State(explorer): State<Explorer>,
+    State(explorer): State<Views>,
     Query(mut filter): Query<BlockFilter>,
     Query(query): Query<PageQuery>,
 ) -> Result<Json<Paged<ChainBlockPage>>, ApiError> {
     filter.highest = query.parse_cursor()?.or(filter.highest);
-    let mut snapshot = explorer.snapshot().await.map_err(read_error)?;
-    let range = filter.heights(&mut snapshot).await.map_err(read_error)?;
-    let (records, rest) = read_blocks(&mut snapshot, range, row_limit(&query))
+    let (items, next) = list::bodies(&explorer, &filter, row_limit(&query))
         .await
         .map_err(read_error)?;
-    let heights = records.iter().map(|record| record.height).collect();
-    let coinbases = Coinbases::read(&explorer, &mut snapshot, heights)
-        .await
-        .map_err(read_error)?;
-    let items = records
-        .iter()
-        .map(|record| coinbases.block(record, snapshot.tip.height))
-        .collect();
     Ok(Json(Paged {
         body: ChainBlockPage { items },
-        next_cursor: rest.map(|rest| (rest.end - 1).to_string()),
+        next_cursor: next.map(|height| height.to_string()),
     }))
 }
 
@@ -83,27 +72,16 @@ pub(crate) async fn list(
     responses((status = 200, description = "The block.", body = ChainBlock), BlockProblem),
 )]
 pub(crate) async fn show(
-    State(explorer): State<Explorer>,
+    State(explorer): State<Views>,
     Path(name): Path<String>,
 ) -> Result<Json<ChainBlock>, ApiError> {
-    let mut snapshot = explorer.snapshot().await.map_err(read_error)?;
-    let record = find_block(&mut snapshot, &name).await?;
-    let coinbases = Coinbases::read(&explorer, &mut snapshot, vec![record.height])
-        .await
-        .map_err(read_error)?;
-    let mut block = coinbases.block(&record, snapshot.tip.height);
-    let finalizers = finalizers::find(&explorer, &mut snapshot, &record).await;
-    block.finalized_by = finalizers.map_err(read_error)?;
-    Ok(Json(block))
+    let block = find_block(&explorer, &name).await?;
+    block.body(&explorer).await.map(Json).map_err(read_error)
 }
 
-pub(super) async fn find_block(
-    snapshot: &mut Snapshot,
-    name: &str,
-) -> Result<BlockRecord, ApiError> {
-    let found = find(snapshot, name).await.map_err(read_error)?;
-    let tip = snapshot.tip.height;
-    found.ok_or_else(|| {
+pub(super) async fn find_block(explorer: &Views, name: &str) -> Result<FoundBlock, ApiError> {
+    let found = FoundBlock::find(explorer, name).await.map_err(read_error)?;
+    found.map_err(|tip| {
         BlockProblem::NotFound.error(format!(
             "Block not found; use a block hash or a height from 0 to {tip}."
         ))

@@ -5,8 +5,8 @@ use serde::Serialize;
 use synod_service::{ApiError, Json, Query};
 use utoipa::ToSchema;
 
-use crate::state::Explorer;
 use crate::state::refusal::read_error;
+use crate::views::Views;
 use crate::views::blocks::series::read_series;
 use crate::views::period::Span;
 
@@ -38,7 +38,7 @@ pub(crate) struct ChartBlockRange {
     mean_size: f64,
     /// Fees per block.
     mean_fees_sat: f64,
-    /// The mean of the median fee rates of the blocks that are not empty.
+    /// The mean of the median fee rates of the blocks that are not empty; 0 if `payment_count` is 0.
     median_fee_rate_sat_vb: f64,
 }
 
@@ -67,7 +67,7 @@ pub(crate) struct ChartMempoolPoint {
     responses((status = 200, description = "The series.", body = ChartSeries)),
 )]
 pub(crate) async fn show(
-    State(explorer): State<Explorer>,
+    State(explorer): State<Views>,
     Query(span): Query<Span>,
 ) -> Result<Json<ChartSeries>, ApiError> {
     let (ranges, points) = read_series(&explorer, span.period()?)

@@ -5,9 +5,9 @@ use serde::Serialize;
 use synod_service::Json;
 use utoipa::ToSchema;
 
-use crate::state::Explorer;
 use crate::state::consensus_health::{ConsensusHealth, Halt};
 use crate::texts::ENGLISH;
+use crate::views::Views;
 use crate::views::network::condition::Condition;
 
 /// The state of consensus that the header of every page shows.
@@ -44,7 +44,7 @@ fn halt_code(halt: Halt) -> &'static str {
     get, path = "/v1/network/condition", operation_id = "getNetworkCondition", tag = "synod",
     responses((status = 200, description = "The condition.", body = NetworkCondition)),
 )]
-pub(crate) async fn show(State(explorer): State<Explorer>) -> Json<NetworkCondition> {
+pub(crate) async fn show(State(explorer): State<Views>) -> Json<NetworkCondition> {
     let status = Condition::of(&explorer, &ENGLISH);
     let (state, cause) = match status.health {
         ConsensusHealth::Unknown => ("unknown", None),

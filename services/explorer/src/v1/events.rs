@@ -6,7 +6,7 @@ use axum::response::Response;
 use synod_explorer_index::follow::LiveEvent;
 use synod_service::EventRequest;
 
-use crate::state::Explorer;
+use crate::views::Views;
 
 /// Stream changes as server-sent events
 ///
@@ -21,11 +21,11 @@ use crate::state::Explorer;
         (status = 200, description = "A stream of `tip`, `reorg`, `mempool`, `health` and `resync` events.", body = LiveEvent, content_type = "text/event-stream"),
     ),
 )]
-pub(crate) async fn stream(State(explorer): State<Explorer>, headers: HeaderMap) -> Response {
+pub(crate) async fn stream(State(explorer): State<Views>, headers: HeaderMap) -> Response {
     let last_event_id = headers.get("last-event-id");
     let request = EventRequest {
         last_event_id: last_event_id.and_then(|id| id.to_str().ok()?.parse().ok()),
         topics: None,
     };
-    explorer.live.log().respond(request, &explorer.shutdown)
+    explorer.events(request)
 }

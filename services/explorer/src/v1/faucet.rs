@@ -1,12 +1,10 @@
 //! `POST /faucet`.
 
 use axum::Extension;
-use axum::extract::State;
 use synod_api::faucet::{FaucetPayment, FaucetRequest};
 use synod_service::{ApiError, IdempotencyKey, Json};
 
-use crate::actions::faucet::request_coins;
-use crate::state::Explorer;
+use crate::actions::Actions;
 use crate::state::faucet::FaucetProblem;
 
 /// Request coins from the faucet
@@ -24,13 +22,15 @@ use crate::state::faucet::FaucetProblem;
     ),
 )]
 pub(crate) async fn pay(
-    State(explorer): State<Explorer>,
+    actions: Actions,
     key: Option<Extension<IdempotencyKey>>,
     Json(request): Json<FaucetRequest>,
 ) -> Result<axum::Json<FaucetPayment>, ApiError> {
     let FaucetRequest { address, amount } = request;
     let key = key.map(|Extension(IdempotencyKey(key))| key);
-    let txid = request_coins(&explorer, &address, amount, key.as_deref()).await?;
+    let txid = actions
+        .request_coins(&address, amount, key.as_deref())
+        .await?;
     Ok(axum::Json(FaucetPayment {
         txid,
         address,

@@ -7,8 +7,8 @@ use synod_service::page::{ALL, CursorGone, PageQuery, Paged};
 use synod_service::{ApiError, Json, Query};
 use utoipa::ToSchema;
 
-use crate::state::Explorer;
 use crate::state::refusal::read_error;
+use crate::views::Views;
 use crate::views::blocks::miner_shares::shares;
 use crate::views::filter::{Dates, Renamed};
 use crate::views::period::Span;
@@ -54,7 +54,7 @@ pub(crate) struct MinerTotals {
     responses((status = 200, description = "The miners.", body = MinerPage), CursorGone),
 )]
 pub(crate) async fn list(
-    State(explorer): State<Explorer>,
+    State(explorer): State<Views>,
     Query(span): Query<Span>,
     Query(dates): Query<Dates>,
     Query(query): Query<PageQuery>,

@@ -10,9 +10,9 @@ use synod_service::page::{ALL, CursorGone, PageQuery};
 use synod_service::{ApiError, Json, Query};
 use utoipa::ToSchema;
 
-use crate::actions::names::{NameProblem, keep};
-use crate::state::Explorer;
-use crate::state::access::WithRole;
+use crate::actions::Actions;
+use crate::actions::names::NameProblem;
+use crate::views::Views;
 
 /// A name in the format of a BIP329 label.
 #[derive(Serialize, Deserialize, ToSchema)]
@@ -41,7 +41,7 @@ pub(crate) struct NameBody {
     responses((status = 200, description = "The names.", body = Vec<NameBody>), CursorGone),
 )]
 pub(crate) async fn list(
-    State(explorer): State<Explorer>,
+    State(explorer): State<Views>,
     Query(query): Query<PageQuery>,
 ) -> Result<Response, ApiError> {
     let page = query.select(all(&explorer), ALL, |it| {
@@ -50,7 +50,7 @@ pub(crate) async fn list(
     Ok(page.into_array())
 }
 
-fn all(explorer: &Explorer) -> Vec<NameBody> {
+fn all(explorer: &Views) -> Vec<NameBody> {
     let body = |name: NamedRef| NameBody {
         r#type: name.kind,
         r#ref: name.reference,
@@ -72,13 +72,14 @@ fn all(explorer: &Explorer) -> Vec<NameBody> {
     responses((status = 200, description = "All names.", body = Vec<NameBody>), NameProblem),
 )]
 pub(crate) async fn give(
-    WithRole(explorer): WithRole,
+    State(explorer): State<Views>,
+    actions: Actions,
     Json(asked): Json<Vec<NameBody>>,
 ) -> Result<Body<Vec<NameBody>>, ApiError> {
     let named = asked.iter();
     let named = named.map(|it| names::named(&it.r#type, &it.r#ref, &it.label));
     let named: Option<Vec<NamedRef>> = named.collect();
     let bad = || NameProblem::BadName.error("The type of a name must be addr, tx or pubkey.");
-    keep(&explorer, named.ok_or_else(bad)?).await?;
+    actions.give_names(named.ok_or_else(bad)?).await?;
     Ok(Body(all(&explorer)))
 }

@@ -6,8 +6,8 @@ use synod_api::control::NodeState;
 use synod_service::Json;
 use utoipa::ToSchema;
 
-use crate::state::Explorer;
 use crate::texts::ENGLISH;
+use crate::views::Views;
 use crate::views::network::topology::{self, Topology};
 
 /// The nodes of the Network page.
@@ -60,13 +60,12 @@ pub(crate) struct TopologyNode {
     tag = "synod",
     responses((status = 200, description = "The nodes.", body = NetworkTopology)),
 )]
-pub(crate) async fn show(State(explorer): State<Explorer>) -> Json<NetworkTopology> {
-    let sample = explorer.sample_network().await;
+pub(crate) async fn show(State(explorer): State<Views>) -> Json<NetworkTopology> {
     let Topology {
         nodes,
         links,
         omitted_count,
-    } = topology::read(&explorer, sample.as_deref(), &ENGLISH).await;
+    } = topology::load(&explorer, &ENGLISH).await;
     let bodies = nodes.iter().enumerate().map(|(index, node)| TopologyNode {
         name: node.name.clone(),
         state: node.state,

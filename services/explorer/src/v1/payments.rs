@@ -6,12 +6,12 @@ use synod_service::page::{self, Paged};
 use synod_service::{ApiError, Json, Query};
 use utoipa::ToSchema;
 
-use crate::state::Explorer;
 use crate::state::refusal::read_error;
+use crate::views::Views;
 use crate::views::filter::{Dates, Renamed};
 use crate::views::paths::ROWS;
 use crate::views::transactions::filters::{Filters, ReferenceFilter};
-use crate::views::transactions::payments::{OutputPayment, Position, read};
+use crate::views::transactions::payments::{self, OutputPayment, Position};
 
 /// A page of payments.
 #[derive(Serialize, ToSchema)]
@@ -29,19 +29,19 @@ pub(crate) struct OutputPaymentPage {
     responses((status = 200, description = "A page of payments.", body = OutputPaymentPage)),
 )]
 pub(crate) async fn list(
-    State(explorer): State<Explorer>,
+    State(explorer): State<Views>,
     Query(filters): Query<Filters>,
     Query(reference): Query<ReferenceFilter>,
     Query(dates): Query<Dates>,
     Query(query): Query<page::PageQuery>,
 ) -> Result<Json<Paged<OutputPaymentPage>>, ApiError> {
     let start = query.parse_cursor()?.unwrap_or(Position::NEWEST);
-    let snapshot = explorer.snapshot().await.map_err(read_error)?;
+
     let (filter, limit) = (
         reference.restrict(filters.resolve(&dates, &explorer)),
         query.limit.unwrap_or(ROWS),
     );
-    let (items, next) = read(snapshot, &filter, &explorer.names, start, limit)
+    let (items, next) = payments::page(&explorer, &filter, start, limit)
         .await
         .map_err(read_error)?;
     Ok(Json(Paged {

@@ -12,15 +12,14 @@ use std::time::Duration;
 
 use synod_api::records::MAX_WAIT_MS;
 use synod_explorer_index::explore::{OpenStore, ReadPoint};
-use synod_explorer_index::pool::PoolView;
-use synod_explorer_index::snapshot::Snapshot;
 use synod_service::page::MAX_LIMIT;
 use synod_service::{ApiError, routes};
-use tokio::time::{Instant, timeout_at};
+use tokio::time::Instant;
 use utoipa_axum::router::OpenApiRouter;
 
-use crate::state::Explorer;
+use crate::site::Site;
 use crate::state::refusal::Refusal;
+use crate::views::records::Records;
 
 const DEFAULT_LIMIT: usize = 100;
 
@@ -38,7 +37,7 @@ synod_service::problems! {
     }
 }
 
-pub(crate) fn routes() -> OpenApiRouter<Explorer> {
+pub(crate) fn routes() -> OpenApiRouter<Site> {
     OpenApiRouter::new()
         .routes(routes!(stores::list))
         .routes(routes!(stores::get))
@@ -48,7 +47,7 @@ pub(crate) fn routes() -> OpenApiRouter<Explorer> {
 }
 
 /// The long polls.
-pub(crate) fn streams() -> OpenApiRouter<Explorer> {
+pub(crate) fn streams() -> OpenApiRouter<Site> {
     OpenApiRouter::new()
         .routes(routes!(watch::watch))
         .routes(routes!(write::get))
@@ -90,15 +89,11 @@ fn deadline(wait_ms: Option<u64>) -> Result<Instant, ApiError> {
     }
 }
 
-async fn open(
-    snapshot: &mut Snapshot,
-    name: &str,
-    point: ReadPoint,
-) -> Result<OpenStore, ApiError> {
+async fn open(snapshot: &mut Records, name: &str, point: ReadPoint) -> Result<OpenStore, ApiError> {
     synod_records::check_name(name).map_err(|error| {
         StoreProblem::NotFound.error(format!("There is no such store: {error}."))
     })?;
-    let store = snapshot.kv_store(name, point).await.map_err(failed)?;
+    let store = snapshot.store(name, point).await.map_err(failed)?;
     store.ok_or_else(|| {
         let hint = match point {
             ReadPoint::Latest => "Create it with `synod-wallet record create`.",
@@ -109,22 +104,4 @@ async fn open(
         let error = StoreProblem::NotFound.error(format!("There is no store \"{name}\"."));
         error.with_hint(hint)
     })
-}
-
-/// Waits until readers see a view with a property; returns false at the deadline or at shutdown.
-///
-/// Hold no snapshot meanwhile: it occupies a database connection.
-async fn wait_for(
-    explorer: &Explorer,
-    deadline: Instant,
-    is_reached: impl Fn(&PoolView) -> bool,
-) -> bool {
-    let mut changes = explorer.snapshots.changes();
-    let reached = changes.wait_for(|_| is_reached(&explorer.snapshots.pool()));
-    Instant::now() < deadline
-        && tokio::select! {
-            biased;
-            () = explorer.shutdown.stopping() => false,
-            reached = timeout_at(deadline, reached) => matches!(reached, Ok(Ok(_))),
-        }
 }

@@ -3,16 +3,15 @@
 use axum::extract::State;
 use serde::{Deserialize, Serialize};
 use synod_api::{HashHex, NumberHex};
-use synod_explorer_index::explore::{DroppedTxStatus, ExploreError};
-use synod_explorer_index::snapshot::Snapshot;
-use synod_explorer_index::store::ReorgRecord;
+use synod_explorer_index::explore::DroppedTxStatus;
 use synod_service::page::Paged;
 use synod_service::{ApiError, Query};
 use utoipa::{IntoParams, ToSchema};
 
-use crate::state::Explorer;
 use crate::state::refusal::Refusal;
+use crate::views::Views;
 use crate::views::filter::{Dates, Renamed};
+use crate::views::reorgs::{self, Reorg};
 
 /// Reorganizations in one response: unless asked otherwise, and at most.
 const DEFAULT_PAGE: u32 = 50;
@@ -125,7 +124,7 @@ pub(crate) enum DroppedTxStatusBody {
     ),
 )]
 pub(crate) async fn list(
-    State(explorer): State<Explorer>,
+    State(explorer): State<Views>,
     Query(query): Query<ReorgQuery>,
     Query(dates): Query<Dates>,
 ) -> Result<axum::Json<Paged<ReorgPage>>, ApiError> {
@@ -133,40 +132,23 @@ pub(crate) async fn list(
     if !(1..=MAX_PAGE).contains(&limit) {
         return Err(ApiError::bad_request("`limit` must be 1 to 100.").with("field", "limit"));
     }
-    let mut snapshot = explorer.snapshot().await.map_err(Refusal::from)?;
-    let mut records = snapshot
-        .reader
-        .reorgs_in(dates.seconds(), query.before, limit + 1)
+    let (found, next_before) = reorgs::list(&explorer, &dates, query.before, limit, MAX_DROPPED)
         .await
         .map_err(Refusal::from)?;
-    let has_more = records.len() > limit as usize;
-    records.truncate(limit as usize);
-    let next_before = records.last().map(|record| record.id).filter(|_| has_more);
-    let mut items = Vec::with_capacity(records.len());
-    for record in records {
-        let item = body(&mut snapshot, &record).await;
-        items.push(item.map_err(Refusal::from)?);
-    }
+    let items = found.iter().map(body).collect();
     Ok(axum::Json(Paged {
         body: ReorgPage { items, next_before },
         next_cursor: next_before.map(|it| it.to_string()),
     }))
 }
 
-async fn body(snapshot: &mut Snapshot, record: &ReorgRecord) -> Result<ReorgBody, ExploreError> {
-    let mut dropped = Vec::new();
-    for it in snapshot
-        .reader
-        .dropped_by(record.id, 0, MAX_DROPPED)
-        .await?
-    {
-        dropped.push(DroppedBody {
-            txid: HashHex::from_internal(it.txid.to_bytes()),
-            block: HashHex::from_internal(it.block.to_bytes()),
-            fate: DroppedTxStatusBody::of(snapshot.dropped_tx_status(it).await?),
-        });
-    }
-    Ok(ReorgBody {
+fn body(Reorg { record, dropped }: &Reorg) -> ReorgBody {
+    let dropped = dropped.iter().map(|(it, status)| DroppedBody {
+        txid: HashHex::from_internal(it.txid.to_bytes()),
+        block: HashHex::from_internal(it.block.to_bytes()),
+        fate: DroppedTxStatusBody::of(*status),
+    });
+    ReorgBody {
         id: record.id,
         time: record.time,
         fork_height: record.fork_height,
@@ -183,8 +165,8 @@ async fn body(snapshot: &mut Snapshot, record: &ReorgRecord) -> Result<ReorgBody
         },
         node_changed: record.is_node_change,
         dropped_count: record.dropped,
-        dropped,
-    })
+        dropped: dropped.collect(),
+    }
 }
 
 impl DroppedTxStatusBody {

@@ -6,9 +6,9 @@ use synod_service::page::{ALL, CursorGone, PageQuery, Paged};
 use synod_service::{ApiError, Json, Query};
 use utoipa::{IntoParams, ToSchema};
 
-use crate::state::Explorer;
 use crate::state::refusal::read_error;
 use crate::texts::ENGLISH;
+use crate::views::Views;
 use crate::views::search::input::unquoted;
 use crate::views::search::{Hit, resolve};
 
@@ -44,7 +44,7 @@ pub(crate) struct SearchResults {
     responses((status = 200, description = "The matches.", body = SearchResults), CursorGone),
 )]
 pub(crate) async fn search(
-    State(explorer): State<Explorer>,
+    State(explorer): State<Views>,
     Query(input): Query<SearchQuery>,
     Query(page): Query<PageQuery>,
 ) -> Result<Json<Paged<SearchResults>>, ApiError> {

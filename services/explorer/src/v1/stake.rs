@@ -8,9 +8,9 @@ use synod_api::problem::code;
 use synod_service::page::{ALL, CursorGone, PageQuery, Paged};
 use synod_service::{ApiError, Query};
 
-use crate::state::Explorer;
-use crate::views::members::current_finality;
-use crate::views::stake::{RankingQuery, ranked_validators};
+use crate::views::Views;
+use crate::views::members::{current_finality, reported_members};
+use crate::views::stake::{RankingQuery, ranked_validators, state};
 
 pub(super) const NO_STAKE: &str = "This network's consensus engine has no stake.";
 const NO_MEMBERS: &str = "This network is not permissioned, so it has no members.";
@@ -48,7 +48,7 @@ synod_service::problems! {
     ),
 )]
 pub(crate) async fn validators(
-    State(explorer): State<Explorer>,
+    State(explorer): State<Views>,
     Query(query): Query<RankingQuery>,
 ) -> Result<Json<ValidatorPage>, ApiError> {
     let mut page = ranked_validators(&explorer, query)
@@ -79,13 +79,11 @@ pub(crate) async fn validators(
         StakeProblem,
     ),
 )]
-pub(crate) async fn members(
-    State(explorer): State<Explorer>,
-) -> Result<Json<MemberStatus>, ApiError> {
-    let found = explorer.node.members().await;
-    let status = found.map_err(|error| refusal(&error, NO_MEMBERS))?;
-    explorer.sample_network().await;
-    Ok(Json(explorer.monitor.with_faults(status)))
+pub(crate) async fn members(State(explorer): State<Views>) -> Result<Json<MemberStatus>, ApiError> {
+    reported_members(&explorer)
+        .await
+        .map(Json)
+        .map_err(|error| refusal(&error, NO_MEMBERS))
 }
 
 /// Get the finality status
@@ -103,7 +101,7 @@ pub(crate) async fn members(
     ),
 )]
 pub(crate) async fn finality(
-    State(explorer): State<Explorer>,
+    State(explorer): State<Views>,
 ) -> Result<Json<FinalityStatus>, ApiError> {
     let found = current_finality(&explorer).await;
     found
@@ -127,15 +125,12 @@ pub(crate) async fn finality(
     ),
 )]
 pub(crate) async fn evidence(
-    State(explorer): State<Explorer>,
+    State(explorer): State<Views>,
     Query(query): Query<PageQuery>,
 ) -> Result<Json<Paged<EvidencePage>>, ApiError> {
-    let all = explorer
-        .node
-        .evidence()
+    let all = state::evidence(&explorer)
         .await
-        .map_err(|error| refusal(&error, NO_STAKE))?
-        .evidence;
+        .map_err(|error| refusal(&error, NO_STAKE))?;
     let page = query.select(all, ALL, |it| [it.first.0.clone(), it.second.0.clone()])?;
     Ok(Json(page.into_body(|evidence| EvidencePage { evidence })))
 }

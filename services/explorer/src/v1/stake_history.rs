@@ -16,8 +16,9 @@ use utoipa::ToSchema;
 use utoipa_axum::router::OpenApiRouter;
 
 use super::stake::NO_STAKE;
-use crate::state::Explorer;
+use crate::site::Site;
 use crate::state::refusal::Refusal;
+use crate::views::Views;
 use crate::views::filter::Dates;
 use crate::views::stake::{History, HistoryError};
 
@@ -34,11 +35,11 @@ synod_service::problems! {
 }
 
 /// The route from which wallets read a validator's own share.
-pub(super) fn wallet_routes() -> OpenApiRouter<Explorer> {
+pub(super) fn wallet_routes() -> OpenApiRouter<Site> {
     OpenApiRouter::new().routes(routes!(validator::show))
 }
 
-pub(super) fn routes() -> OpenApiRouter<Explorer> {
+pub(super) fn routes() -> OpenApiRouter<Site> {
     OpenApiRouter::new()
         .routes(routes!(validator::blocks))
         .routes(routes!(validator::missed_slots))
@@ -56,14 +57,14 @@ pub(super) fn routes() -> OpenApiRouter<Explorer> {
 
 /// Opens the history for a page of a list that can be restricted to a period.
 async fn open(
-    explorer: &Explorer,
+    explorer: &Views,
     query: &PageQuery,
     dates: &Dates,
 ) -> Result<(History, Window), ApiError> {
     let window = Window::new(query.parse_cursor()?, query.limit.unwrap_or(DEFAULT_LIMIT));
     let mut history = History::open(explorer).await?;
-    let window = dates
-        .restrict(window, &mut history.snapshot)
+    let window = history
+        .restrict(window, dates)
         .await
         .map_err(HistoryError::from)?;
     Ok((history, window))
@@ -71,17 +72,14 @@ async fn open(
 
 /// Returns a page of the income of a validator or owner.
 async fn income_of(
-    explorer: &Explorer,
+    explorer: &Views,
     staker: Staker,
     query: PageQuery,
     dates: &Dates,
 ) -> Result<Json<Paged<IncomePage>>, ApiError> {
     let mut history = History::open(explorer).await?;
-    let heights = dates
-        .heights(&mut history.snapshot)
-        .await
-        .map_err(HistoryError::from)?;
-    let found = history.snapshot.reader.income(staker, heights).await;
+    let heights = history.heights(dates).await.map_err(HistoryError::from)?;
+    let found = history.income(staker, heights).await;
     let all = found.map_err(Refusal::from)?;
     let page = query.select(all, ALL, |period| period.height)?;
     Ok(Json(page.into_body(|items| IncomePage { items })))
@@ -89,13 +87,13 @@ async fn income_of(
 
 /// Returns a page of the stake operations of a validator or owner.
 async fn events_of(
-    explorer: &Explorer,
+    explorer: &Views,
     staker: Staker,
     query: PageQuery,
     dates: &Dates,
 ) -> Result<Json<Paged<StakeEventPage>>, ApiError> {
     let (mut history, window) = open(explorer, &query, dates).await?;
-    let found = history.snapshot.reader.stake_events(staker, window).await;
+    let found = history.events(staker, window).await;
     let page = found.map_err(Refusal::from)?;
     Ok(Json(page.into_body(|items| StakeEventPage { items })))
 }

@@ -13,9 +13,9 @@ use super::address::parse;
 use super::blocks::row_limit;
 use super::stake::StakeProblem;
 use super::wallet::{WalletQuery, invalid};
-use crate::state::Explorer;
 use crate::state::refusal::read_error;
 use crate::texts::ENGLISH;
+use crate::views::Views;
 use crate::views::filter::{Dates, Renamed};
 use crate::views::stake::History;
 use crate::views::statements::{AccountStatement, OpenStatement, Subject};
@@ -31,7 +31,7 @@ pub(crate) struct WalletStake {
 }
 
 fn read<'a>(
-    explorer: &'a Explorer,
+    explorer: &'a Views,
     subject: Subject,
     dates: &'a Dates,
     query: &'a PageQuery,
@@ -62,7 +62,7 @@ fn read<'a>(
     responses((status = 200, description = "The statement.", body = AccountStatement)),
 )]
 pub(crate) async fn of_address(
-    State(explorer): State<Explorer>,
+    State(explorer): State<Views>,
     Path(address): Path<String>,
     Query(dates): Query<Dates>,
     Query(query): Query<PageQuery>,
@@ -80,7 +80,7 @@ pub(crate) async fn of_address(
     responses((status = 200, description = "The statement.", body = AccountStatement)),
 )]
 pub(crate) async fn of_wallet(
-    State(explorer): State<Explorer>,
+    State(explorer): State<Views>,
     Query(wallet): Query<WalletQuery>,
     Query(stake): Query<WalletStake>,
     Query(dates): Query<Dates>,
@@ -104,7 +104,7 @@ pub(crate) async fn of_wallet(
     responses((status = 200, description = "The statement.", body = AccountStatement), StakeProblem),
 )]
 pub(crate) async fn of_owner(
-    State(explorer): State<Explorer>,
+    State(explorer): State<Views>,
     Path(owner): Path<KeyHashHex>,
     Query(dates): Query<Dates>,
     Query(query): Query<PageQuery>,
@@ -127,7 +127,7 @@ pub(crate) async fn of_owner(
     responses((status = 200, description = "The statement.", body = AccountStatement), StakeProblem),
 )]
 pub(crate) async fn of_validator(
-    State(explorer): State<Explorer>,
+    State(explorer): State<Views>,
     Path(validator): Path<KeyHashHex>,
     Query(dates): Query<Dates>,
     Query(query): Query<PageQuery>,

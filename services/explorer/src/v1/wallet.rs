@@ -6,9 +6,9 @@ use synod_explorer_index::explore::{ImmatureCoin, ScanReport, WalletAddress};
 use synod_service::{ApiError, Json, Query};
 use utoipa::{IntoParams, ToSchema};
 
-use crate::state::Explorer;
 use crate::state::refusal::read_error;
 use crate::texts::ENGLISH;
+use crate::views::Views;
 use crate::views::filter::unless_empty;
 use crate::views::scripts::address_of;
 use crate::views::transactions::TransactionSummary;
@@ -98,7 +98,7 @@ pub(super) fn invalid(reason: String) -> ApiError {
     responses((status = 200, description = "The wallet.", body = ScannedWallet)),
 )]
 pub(crate) async fn show(
-    State(explorer): State<Explorer>,
+    State(explorer): State<Views>,
     Query(query): Query<WalletQuery>,
 ) -> Result<Json<ScannedWallet>, ApiError> {
     let mut scanned = scan(&explorer, &query.q, query.gap_limit, &ENGLISH)
@@ -108,11 +108,10 @@ pub(crate) async fn show(
     let sums = WalletSummary::read(&explorer, &mut scanned)
         .await
         .map_err(read_error)?;
-    let mut transactions =
-        TransactionSummary::list(&explorer, &mut scanned.snapshot, &sums.latest).await?;
-    for (transaction, sat) in transactions.iter_mut().zip(&sums.net_sat) {
-        transaction.net_sat = Some(*sat);
-    }
+    let transactions = sums
+        .summaries(&explorer, &mut scanned)
+        .await
+        .map_err(read_error)?;
     Ok(Json(ScannedWallet {
         confirmed_sat: sums.confirmed_sat,
         immature_sat: sums.immature_sat(),

@@ -5,9 +5,9 @@ use synod_service::page::Paged;
 use synod_service::{ApiError, Path, Query};
 use synod_webhooks::{Delivery, DeliveryPage, DeliveryProblems, DeliveryQuery, list_deliveries};
 
-use crate::actions::outbox::{IndexOutbox, new_sender};
+use crate::actions::outbox::new_sender;
 use crate::actions::webhooks::WebhookProblem;
-use crate::state::access::WithToken;
+use crate::site::WithToken;
 
 /// List the deliveries of a webhook
 ///
@@ -26,11 +26,11 @@ use crate::state::access::WithToken;
     responses((status = 200, description = "A page of the log.", body = DeliveryPage), WebhookProblem),
 )]
 pub(crate) async fn list(
-    WithToken(explorer): WithToken,
+    WithToken(actions): WithToken,
     Path(id): Path<i64>,
     Query(query): Query<DeliveryQuery>,
 ) -> Result<Body<Paged<DeliveryPage>>, ApiError> {
-    let outbox = IndexOutbox { explorer, id };
+    let outbox = actions.outbox(id);
     Ok(Body(list_deliveries(&outbox, query).await?))
 }
 
@@ -51,10 +51,10 @@ pub(crate) async fn list(
     responses((status = 200, description = "The message with its new status.", body = Delivery), WebhookProblem, DeliveryProblems),
 )]
 pub(crate) async fn resend(
-    WithToken(explorer): WithToken,
+    WithToken(actions): WithToken,
     Path((id, sequence)): Path<(i64, i64)>,
 ) -> Result<Body<Delivery>, ApiError> {
-    let outbox = IndexOutbox { explorer, id };
+    let outbox = actions.outbox(id);
     Ok(Body(
         synod_webhooks::resend(&outbox, &new_sender()?, sequence).await?,
     ))
@@ -76,9 +76,9 @@ pub(crate) async fn resend(
     responses((status = 200, description = "The message with its new status.", body = Delivery), WebhookProblem, DeliveryProblems),
 )]
 pub(crate) async fn skip(
-    WithToken(explorer): WithToken,
+    WithToken(actions): WithToken,
     Path((id, sequence)): Path<(i64, i64)>,
 ) -> Result<Body<Delivery>, ApiError> {
-    let outbox = IndexOutbox { explorer, id };
+    let outbox = actions.outbox(id);
     Ok(Body(synod_webhooks::skip(&outbox, sequence).await?))
 }

@@ -5,12 +5,11 @@ use axum::extract::Request;
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::Response;
-use synod_explorer_index::store::Webhook;
 use synod_service::page::{ALL, CursorGone, PageQuery};
 use synod_service::{ApiError, Json, Path, Query};
 
-use crate::actions::webhooks::{AddBody, WebhookBody, WebhookProblem, add, all, remove};
-use crate::state::access::WithToken;
+use crate::actions::webhooks::{AddBody, WebhookBody, WebhookProblem};
+use crate::site::WithToken;
 use crate::state::refusal::Refusal;
 
 /// The beginnings of the paths that show webhooks.
@@ -45,12 +44,12 @@ pub(crate) async fn keep_private(request: Request, next: Next) -> Response {
     responses((status = 200, description = "The webhooks.", body = Vec<WebhookBody>), WebhookProblem, CursorGone),
 )]
 pub(crate) async fn list(
-    WithToken(explorer): WithToken,
+    WithToken(actions): WithToken,
     Query(query): Query<PageQuery>,
 ) -> Result<Response, ApiError> {
-    let webhooks = all(&explorer).await.map_err(Refusal::from)?;
-    let body = |it: &Webhook| WebhookBody::new(it.id, it.subscription.clone(), it.pending());
-    let page = query.select(webhooks.iter().map(body), ALL, |it| it.id)?;
+    let webhooks = actions.webhooks().await.map_err(Refusal::from)?;
+
+    let page = query.select(webhooks.into_iter().map(|it| it.body), ALL, |it| it.id)?;
     Ok(page.into_array())
 }
 
@@ -69,10 +68,10 @@ pub(crate) async fn list(
     responses((status = 201, description = "The webhook.", body = WebhookBody), WebhookProblem),
 )]
 pub(crate) async fn create(
-    WithToken(explorer): WithToken,
+    WithToken(actions): WithToken,
     Json(asked): Json<AddBody>,
 ) -> Result<(StatusCode, Body<WebhookBody>), ApiError> {
-    Ok((StatusCode::CREATED, Body(add(&explorer, asked).await?)))
+    Ok((StatusCode::CREATED, Body(actions.add_webhook(asked).await?)))
 }
 
 /// Remove a webhook
@@ -86,9 +85,9 @@ pub(crate) async fn create(
     responses((status = 204, description = "The webhook was removed."), WebhookProblem),
 )]
 pub(crate) async fn delete(
-    WithToken(explorer): WithToken,
+    WithToken(actions): WithToken,
     Path(id): Path<i64>,
 ) -> Result<StatusCode, ApiError> {
-    remove(&explorer, id).await?;
+    actions.remove_webhook(id).await?;
     Ok(StatusCode::NO_CONTENT)
 }

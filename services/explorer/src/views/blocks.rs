@@ -1,7 +1,9 @@
 //! Blocks, with their proposers and seals.
 
+pub(crate) mod block;
 pub(crate) mod block_filter;
 pub(crate) mod finalizers;
+pub(crate) mod list;
 pub(crate) mod miner_shares;
 pub(crate) mod proposer_ids;
 pub(crate) mod series;
@@ -19,13 +21,11 @@ use synod_seal::{Mode, find_seal};
 use utoipa::ToSchema;
 
 use self::finalizers::BlockFinalizers;
-use self::proposer_ids::{Roster, fetch_roster, proposer_id, proposer_name};
-use crate::state::Explorer;
+use self::proposer_ids::proposer_id;
+use super::scripts::address_of;
+use crate::views::Views;
 
-pub(crate) async fn find(
-    snapshot: &mut Snapshot,
-    name: &str,
-) -> Result<Option<BlockRecord>, ExploreError> {
+async fn find(snapshot: &mut Snapshot, name: &str) -> Result<Option<BlockRecord>, ExploreError> {
     if let Ok(hash) = name.parse::<BlockHash>() {
         return snapshot.block(hash).await;
     }
@@ -107,9 +107,9 @@ pub(crate) struct BlockSeal {
 }
 
 /// The coinbases of some blocks of the active chain, and the names of their proposers.
-pub(crate) struct Coinbases<'e> {
-    explorer: &'e Explorer,
-    roster: Roster,
+pub(super) struct Coinbases<'e> {
+    explorer: &'e Views,
+
     /// Correctness: it is the snapshot's, since the index may have switched branches meanwhile.
     final_height: Option<u32>,
     rules: CoinbaseRules,
@@ -117,8 +117,18 @@ pub(crate) struct Coinbases<'e> {
 }
 
 impl<'e> Coinbases<'e> {
+    /// Knows which blocks are final, and no proposer.
+    pub(crate) fn none(explorer: &'e Views, snapshot: &Snapshot) -> Self {
+        Self {
+            explorer,
+            final_height: snapshot.pool.final_height,
+            rules: CoinbaseRules::default(),
+            by_height: HashMap::new(),
+        }
+    }
+
     pub(crate) async fn read(
-        explorer: &'e Explorer,
+        explorer: &'e Views,
         snapshot: &mut Snapshot,
         mut heights: Vec<u32>,
     ) -> Result<Self, ExploreError> {
@@ -129,19 +139,12 @@ impl<'e> Coinbases<'e> {
             .collect();
         let stored = snapshot.reader.transactions(&numbers).await?;
         let rules = snapshot.reader.coinbase_rules().await?;
-        // Speed: waiting for a node that hangs would occupy one of the few database connections.
-        let roster = if heights.is_empty() || !explorer.follower.is_connected() {
-            Roster::new()
-        } else {
-            fetch_roster(explorer).await.unwrap_or_default()
-        };
         let by_height = stored
             .into_iter()
             .map(|row| (row.number.height(), row.transaction))
             .collect();
         Ok(Self {
             explorer,
-            roster,
             final_height: snapshot.pool.final_height,
             rules,
             by_height,
@@ -158,7 +161,7 @@ impl<'e> Coinbases<'e> {
 
     fn proposer(&self, height: u32, coinbase: &Transaction) -> Option<BlockProposer> {
         let id = proposer_id(self.explorer, coinbase, &self.rules.at(height))?;
-        let name = proposer_name(&id, &self.roster, &self.explorer.names);
+        let name = self.explorer.names.of_validator(&id);
         Some(BlockProposer { id, name })
     }
 
@@ -205,4 +208,15 @@ impl<'e> Coinbases<'e> {
             header: hex::encode(record.header.encode()),
         }
     }
+}
+
+/// Returns the address that the last block paid.
+pub(crate) async fn last_payout(explorer: &Views) -> Result<Option<String>, ExploreError> {
+    let mut snapshot = explorer.snapshot().await?;
+    let coinbase = snapshot
+        .reader
+        .block_transactions(snapshot.tip.height, 0, 1)
+        .await?;
+    let mut outputs = coinbase.iter().flat_map(|it| it.transaction.outputs());
+    Ok(outputs.find_map(|it| address_of(it.script_pubkey.as_bytes())))
 }

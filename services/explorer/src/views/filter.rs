@@ -8,7 +8,6 @@ use serde::{Deserialize, Deserializer};
 use synod_explorer_index::explore::ExploreError;
 use synod_explorer_index::pool::script_key;
 use synod_explorer_index::snapshot::Snapshot;
-use synod_explorer_index::stake::Window;
 use synod_explorer_index::{ADDRESSES, text};
 use synod_primitives::hex;
 use synod_script::Address;
@@ -122,24 +121,12 @@ impl Dates {
     }
 
     /// Finds the first height of the period, and the one after its last.
-    pub(crate) async fn heights(
+    pub(super) async fn heights(
         &self,
         snapshot: &mut Snapshot,
     ) -> Result<(u32, u32), ExploreError> {
         let blocks = snapshot.blocks_of(&self.seconds()).await?;
         Ok((blocks.start.height(), blocks.end.height()))
-    }
-
-    /// Restricts a page of a list about stake to the period.
-    pub(crate) async fn restrict(
-        &self,
-        window: Window,
-        snapshot: &mut Snapshot,
-    ) -> Result<Window, ExploreError> {
-        Ok(Window {
-            heights: self.heights(snapshot).await?,
-            ..window
-        })
     }
 
     /// Appends other parameters, the period and a cursor to a path.

@@ -2,17 +2,29 @@
 
 use synod_api::ClientError;
 use synod_api::node::{FinalityStatus, MemberStatus, VoterSet};
-use synod_explorer_index::names::Names;
 
 use super::blocks::proposer_ids::Roster;
-use crate::state::Explorer;
 use crate::state::consensus_health::reachable_members;
 use crate::state::refusal::Refusal;
+use crate::views::Views;
+
+async fn member_status(explorer: &Views) -> Result<MemberStatus, ClientError> {
+    Ok(explorer
+        .state
+        .monitor
+        .with_faults(explorer.state.node.members().await?))
+}
+
+/// Queries the node after a look at the nodes of `synod up`, and keeps its refusal.
+pub(crate) async fn reported_members(explorer: &Views) -> Result<MemberStatus, ClientError> {
+    explorer.state.sample_network().await;
+    member_status(explorer).await
+}
 
 /// Queries the node; `None` unless the network is permissioned.
-pub(crate) async fn fetch_members(explorer: &Explorer) -> Result<Option<MemberStatus>, Refusal> {
-    match explorer.node.members().await {
-        Ok(status) => Ok(Some(explorer.monitor.with_faults(status))),
+pub(crate) async fn fetch_members(explorer: &Views) -> Result<Option<MemberStatus>, Refusal> {
+    match member_status(explorer).await {
+        Ok(status) => Ok(Some(status)),
         // A node responds with 409 under another engine, and 404 where it is too old.
         Err(error) if matches!(error.status(), Some(404 | 409)) => Ok(None),
         Err(error) => {
@@ -23,16 +35,17 @@ pub(crate) async fn fetch_members(explorer: &Explorer) -> Result<Option<MemberSt
 }
 
 /// The same, after a look at the nodes of `synod up`, so that it includes a fault that was just made.
-pub(crate) async fn current_members(explorer: &Explorer) -> Result<Option<MemberStatus>, Refusal> {
-    explorer.sample_network().await;
+pub(crate) async fn current_members(explorer: &Views) -> Result<Option<MemberStatus>, Refusal> {
+    explorer.state.sample_network().await;
     fetch_members(explorer).await
 }
 
 /// Queries the node. A validator that `synod up` has stopped or cut off counts as not voting, which the chain shows only
 /// after some epochs.
-pub(crate) async fn current_finality(explorer: &Explorer) -> Result<FinalityStatus, ClientError> {
-    let mut status = explorer.node.finality().await?;
-    if let Some(sample) = explorer.sample_network().await {
+pub(crate) async fn current_finality(explorer: &Views) -> Result<FinalityStatus, ClientError> {
+    super::names::refresh(explorer).await;
+    let mut status = explorer.state.node.finality().await?;
+    if let Some(sample) = explorer.state.sample_network().await {
         for voter in status.voter_sets.iter_mut().flat_map(|set| &mut set.voters) {
             voter.is_voting &= !sample.is_absent(voter.delegate);
         }
@@ -55,9 +68,8 @@ fn spare_voters(set: &VoterSet) -> Option<usize> {
     Some(spare)
 }
 
-pub(crate) fn roster(status: &MemberStatus, names: &Names) -> Roster {
-    let keys = status.members.iter().map(|it| it.key.to_string());
-    keys.map(|key| (key.clone(), names.of(&key))).collect()
+pub(crate) fn roster(status: &MemberStatus) -> Roster {
+    status.members.iter().map(|it| it.key.to_string()).collect()
 }
 
 /// How many more keys can fail before finality stops.

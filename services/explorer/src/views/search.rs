@@ -1,7 +1,7 @@
 //! Finds what a visitor has typed.
 //!
-//! Security: anyone can choose the name of a validator or a store, the key of a record, or a payment reference. So these hide
-//! neither other results nor a warning, and references rank last.
+//! Security: anyone can choose the name of a validator or a store, the key of a record, a timestamp or a payment reference. So
+//! these hide neither other results nor a warning, and references rank last.
 
 mod hit;
 mod ids;
@@ -13,6 +13,7 @@ use std::collections::HashSet;
 
 use synod_explorer_index::explore::ExploreError;
 use synod_explorer_index::snapshot::Snapshot;
+use synod_primitives::hex;
 
 pub(crate) use self::hit::{Hit, HitKind};
 use self::input::Input;
@@ -20,8 +21,9 @@ use self::keys::Keys;
 pub(crate) use self::references::PaymentState;
 use super::records;
 use super::secrets::contains_secret;
-use crate::state::Explorer;
+use super::wallet_scan::GapLimit;
 use crate::texts::Texts;
+use crate::views::Views;
 
 /// The matches that are listed, and the payments after them; a warning says when there are more.
 const MAX_HITS: usize = 20;
@@ -70,7 +72,7 @@ impl Outcome {
 
 /// Searches for ids, wallets, keys, names, records and payment references.
 pub(crate) async fn resolve(
-    explorer: &Explorer,
+    explorer: &Views,
     typed: &str,
     t: &Texts,
 ) -> Result<Outcome, ExploreError> {
@@ -80,7 +82,7 @@ pub(crate) async fn resolve(
     let input = Input::new(typed);
     if let Some(wallet) = input::wallet(&input) {
         return Ok(Outcome {
-            hits: vec![Hit::new(HitKind::Wallet, wallet)],
+            hits: vec![Hit::wallet(wallet, GapLimit::of_file(&input.text))],
             is_certain: true,
             ..Outcome::default()
         });
@@ -96,6 +98,12 @@ pub(crate) async fn resolve(
             text.clone_into(&mut outcome.reference);
         }
     }
+    let timestamps = match hex::decode_array(&input.id) {
+        Ok(hash) if outcome.hits.is_empty() => {
+            snapshot.timestamps_of(&hash, MAX_HITS as u32 + 1).await?
+        }
+        _ => Vec::new(),
+    };
     drop(snapshot);
     let mut labels = Vec::new();
     if outcome.hits.is_empty() || input.may_be_name() {
@@ -111,6 +119,14 @@ pub(crate) async fn resolve(
     outcome
         .hits
         .extend(labels.into_iter().chain(store).chain(records));
+    if !timestamps.is_empty() {
+        outcome.warning = Some(t.search_page.timestamps);
+    }
+    outcome.hits.extend(
+        timestamps
+            .iter()
+            .map(|it| Hit::new(HitKind::Transaction, it.transaction.txid().to_string())),
+    );
     outcome.shorten(t);
     if payments.len() > MAX_HITS {
         outcome.warning = outcome.warning.or(Some(t.search_page.more_payments));
@@ -127,7 +143,7 @@ pub(crate) async fn resolve(
 
 /// Adds the wallets, validators and members that match, and returns what has a matching label.
 async fn add_keys_and_names(
-    explorer: &Explorer,
+    explorer: &Views,
     input: &Input,
     outcome: &mut Outcome,
     t: &Texts,

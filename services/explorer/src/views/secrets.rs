@@ -1,5 +1,7 @@
 //! Recognizes seed words and private keys, so that the explorer never repeats or stores them.
 
+use super::transactions::draft;
+
 use std::borrow::Cow;
 use std::collections::HashSet;
 use std::sync::LazyLock;
@@ -23,18 +25,24 @@ static WORDS: LazyLock<HashSet<&'static str>> = LazyLock::new(|| {
 #[derive(Clone, Copy)]
 pub(crate) struct SecretRemoved;
 
-/// Returns whether seed words or a private key are anywhere in a text.
+/// Returns whether seed words or a private key are anywhere in a text. A whole PSBT or transaction has neither, although
+/// its Base64 may resemble a key by chance.
 pub(crate) fn contains_secret(text: &str) -> bool {
-    contains_private_key(text) || contains_seed_words(text)
+    (contains_private_key(text) || contains_seed_words(text)) && !draft::is_whole(text)
 }
 
 /// Returns whether a secret is in the path or the query of a request.
 pub(crate) fn is_secret_target(path_and_query: &str) -> bool {
     let mut parts = path_and_query.split(['?', '&']);
-    parts.any(|part| {
-        let spaced = part.replace(['+', '/'], " ");
-        contains_secret(&percent_decode_str(&spaced).decode_utf8_lossy())
-    })
+    let decoded = |text: &str, spaces: &[char]| {
+        percent_decode_str(&text.replace(spaces, " "))
+            .decode_utf8_lossy()
+            .into_owned()
+    };
+    let has_secret = |text: &str| contains_secret(&decoded(text, &['+', '/']));
+    let is_draft =
+        |(name, value): (&str, &str)| !has_secret(name) && draft::is_whole(&decoded(value, &['+']));
+    parts.any(|part| has_secret(part) && !part.split_once('=').is_some_and(is_draft))
 }
 
 /// Returns whether a text has an extended public key, whole or not, and nothing else of the length of a key.
@@ -61,7 +69,7 @@ fn contains_seed_words(text: &str) -> bool {
 }
 
 fn contains_private_key(text: &str) -> bool {
-    // A PSBT in Base64 stays in long pieces, so that no part of it resembles a key by chance.
+    // Base64 stays in long pieces, so that few parts of it resemble a key by chance.
     let mut pieces = text.split(|it: char| !it.is_ascii_alphanumeric() && !matches!(it, '+' | '/'));
     pieces.any(|piece| {
         let mut words = piece.split(['+', '/']);
@@ -96,9 +104,18 @@ fn is_private_key(word: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use bitcoin::NetworkKind;
+    use bitcoin::absolute::LockTime;
     use bitcoin::bip32::{Xpriv, Xpub};
+    use bitcoin::consensus::encode::serialize_hex;
+    use bitcoin::hashes::Hash as _;
     use bitcoin::secp256k1::Secp256k1;
+    use bitcoin::transaction::Version;
+    use bitcoin::{
+        Address, Amount, Network, NetworkKind, OutPoint, Psbt, ScriptBuf, Sequence, Transaction,
+        TxIn, TxOut, Txid,
+    };
+    use synod_primitives::sha256;
+    use url::form_urlencoded;
 
     use super::*;
     use crate::views::paths::encode;
@@ -154,6 +171,106 @@ mod tests {
             assert!(is_secret_target(&format!("/address/{key}")), "{key}");
         }
         assert_secret(&format!("https://host.example/address/{WIF}"));
+    }
+
+    /// Bytes that follow from a number.
+    fn bytes(number: u32, salt: u8) -> [u8; 32] {
+        sha256(&[&number.to_le_bytes()[..], &[salt]].concat())
+    }
+
+    fn script(number: u32) -> ScriptBuf {
+        let hash = bytes(number, 0);
+        let (head, length, tail): (&[u8], usize, &[u8]) = match hash[31] % 5 {
+            0 => (&[0x76, 0xa9, 20], 20, &[0x88, 0xac]),
+            1 => (&[0xa9, 20], 20, &[0x87]),
+            2 => (&[0, 20], 20, &[]),
+            3 => (&[0, 32], 32, &[]),
+            _ => (&[0x51, 32], 32, &[]),
+        };
+        [head, &hash[..length], tail].concat().into()
+    }
+
+    fn transaction(number: u32) -> Transaction {
+        let input = |salt| TxIn {
+            previous_output: OutPoint::new(Txid::from_byte_array(bytes(number, salt)), 0),
+            sequence: Sequence::ENABLE_RBF_NO_LOCKTIME,
+            ..TxIn::default()
+        };
+        let output = |number| TxOut {
+            value: Amount::from_sat(u64::from(number) * 7919),
+            script_pubkey: script(number),
+        };
+        Transaction {
+            version: Version::TWO,
+            lock_time: LockTime::from_consensus(number),
+            input: (1..=1 + u8::from(number.is_multiple_of(3)))
+                .map(input)
+                .collect(),
+            output: vec![output(number), output(number + 1)],
+        }
+    }
+
+    fn psbt(number: u32) -> Psbt {
+        Psbt::from_unsigned_tx(transaction(number)).expect("unsigned")
+    }
+
+    #[test]
+    fn a_hundred_thousand_psbts_transactions_descriptors_and_addresses_raise_no_alarm() {
+        const FORMS: [&str; 4] = [
+            "wpkh(KEY/0/*)",
+            "tr([0badf00d/86h/1h/0h]KEY/<0;1>/*)",
+            "sh(wpkh(KEY/1/*))",
+            "wsh(and_v(v:pk(KEY/0/*),older(144)))",
+        ];
+        let (xpub, mut lookalikes) = (Xpub::from_priv(&Secp256k1::new(), &master(0)), 0);
+        for (number, form) in (0..25_000).zip(FORMS.iter().cycle()) {
+            let key = Xpub {
+                chain_code: bytes(number, 9).into(),
+                ..xpub
+            };
+            let address =
+                Address::from_script(&script(number), Network::Regtest).expect("an address");
+            let texts = [
+                psbt(number).to_string(),
+                serialize_hex(&transaction(number)),
+                form.replace("KEY", &key.to_string()),
+                address.to_string(),
+            ];
+            for text in &texts {
+                assert!(!contains_secret(text), "{text}");
+            }
+            if contains_private_key(&texts[0]) {
+                lookalikes += 1;
+                let query = form_urlencoded::Serializer::new(String::new())
+                    .append_pair("q", &texts[0])
+                    .finish();
+                assert!(!is_secret_target(&format!("/search?{query}")), "{query}");
+            }
+        }
+        assert!(
+            lookalikes > 0,
+            "no PSBT resembles a key, so nothing was tested"
+        );
+    }
+
+    #[test]
+    fn a_secret_beside_a_psbt_or_a_transaction_is_recognized() {
+        let words = Mnemonic::from_entropy(&[0x5a; 16])
+            .expect("words")
+            .to_string();
+        // Some have no padding in Base64, so that the key continues it.
+        for number in 0..30 {
+            for text in [
+                psbt(number).to_string(),
+                psbt(number).serialize_hex(),
+                serialize_hex(&transaction(number)),
+            ] {
+                for secret in [WIF, &words] {
+                    assert_secret(&format!("{text} {secret}"));
+                    assert_secret(&format!("{secret} {text}"));
+                }
+            }
+        }
     }
 
     #[test]

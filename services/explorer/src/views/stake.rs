@@ -1,16 +1,19 @@
 //! Joins the index's history of stake with the node's present state, for both the pages and the `/v1` routes.
 
 mod attendance;
+pub(crate) mod lists;
 mod online;
 mod ranking;
+pub(crate) mod rewards;
 pub(crate) mod roster;
+pub(crate) mod state;
 
 use axum::http::StatusCode;
 use futures_util::future::BoxFuture;
 use serde::Serialize;
 use synod_api::node::validator::MAX_VALIDATORS_PAGE;
 use synod_api::node::{
-    StakeTerms, Turn, ValidatorDetails, ValidatorHistory, ValidatorPage, ValidatorsQuery,
+    KeyState, StakeTerms, Turn, ValidatorDetails, ValidatorHistory, ValidatorPage, ValidatorsQuery,
 };
 use synod_api::{ClientError, HashHex, KeyHashHex};
 use synod_explorer_index::explore::{ExploreError, StatementTotals};
@@ -23,9 +26,9 @@ use self::online::Observation;
 pub(crate) use self::online::has_renewed_since_jail;
 pub(crate) use self::ranking::{Order, RankingQuery, ranked_validators};
 use super::filter::Dates;
-use crate::state::Explorer;
 use crate::state::missed_slots::attribute_slots;
 use crate::state::refusal::Refusal;
+use crate::views::Views;
 
 /// Why the history cannot be shown.
 pub(crate) enum HistoryError {
@@ -101,17 +104,17 @@ pub(crate) struct OwnerReport {
 
 /// One state of the index of a network with stake.
 pub(crate) struct History {
-    pub(crate) snapshot: Snapshot,
+    snapshot: Snapshot,
     pub(crate) terms: StakeTerms,
     /// For how many blocks a reward is locked: it unbonds, and it is in a coinbase.
-    pub(crate) reward_blocks: u32,
+    reward_blocks: u32,
 }
 
 impl History {
-    pub(crate) fn open(explorer: &Explorer) -> BoxFuture<'_, Result<Self, HistoryError>> {
+    pub(crate) fn open(explorer: &Views) -> BoxFuture<'_, Result<Self, HistoryError>> {
         Box::pin(async move {
             let snapshot = attributed_snapshot(explorer).await?;
-            let network = explorer.follower.network().ok_or_else(node_unreachable)?;
+            let network = explorer.network().ok_or_else(node_unreachable)?;
             let terms = network.stake.ok_or(HistoryError::NoStake)?;
             Ok(Self {
                 snapshot,
@@ -125,11 +128,15 @@ impl History {
 
     /// Opens the history and reports on an owner. The node is asked first, so that no connection waits for it.
     pub(crate) async fn of_owner(
-        explorer: &Explorer,
+        explorer: &Views,
         owner: KeyHashHex,
         dates: &Dates,
     ) -> Result<(Self, OwnerReport), HistoryError> {
-        let pool = explorer.node.accrued_rewards(Staker::Owner(owner)).await;
+        let pool = explorer
+            .state
+            .node
+            .accrued_rewards(Staker::Owner(owner))
+            .await;
         let mut opened = Self::open(explorer).await?;
         let mut period = None;
         if dates.is_given() {
@@ -155,11 +162,12 @@ impl History {
 
     /// Opens the history and reports on a validator. The node is asked first, so that no connection waits for it.
     pub(crate) async fn of_validator(
-        explorer: &Explorer,
+        explorer: &Views,
         delegate: KeyHashHex,
     ) -> Result<(Self, ValidatorReport), HistoryError> {
         let found = find_validators(explorer, |body| body.delegate == delegate).await;
         let pool = explorer
+            .state
             .node
             .accrued_rewards(Staker::Validator(delegate))
             .await;
@@ -182,10 +190,10 @@ impl History {
             return Err(HistoryError::UnknownValidator);
         }
         page.turns.retain(|turn| turn.delegate == delegate);
-        let registered_name = current.as_ref().and_then(|details| details.name.clone());
+
         let report = ValidatorReport {
             delegate,
-            name: explorer.names.of(&delegate.to_string()).or(registered_name),
+            name: explorer.names.of_validator(&delegate.to_string()),
             current,
             key_owner: reader.key_owner(delegate, rules?).await?,
             history,
@@ -205,11 +213,12 @@ impl History {
 }
 
 /// Asks the node for the rules of commissions, since a restart can change the height of the amendment.
-pub(crate) async fn commission_rules(explorer: &Explorer) -> Result<CommissionRules, HistoryError> {
-    explorer.follower.catch_up().await;
-    let network = explorer.follower.network().ok_or_else(node_unreachable)?;
+pub(crate) async fn commission_rules(explorer: &Views) -> Result<CommissionRules, HistoryError> {
+    explorer.state.follower.catch_up().await;
+    let network = explorer.network().ok_or_else(node_unreachable)?;
     let terms = network.stake.ok_or(HistoryError::NoStake)?;
     let parameters = explorer
+        .state
         .node
         .parameters()
         .await
@@ -224,18 +233,8 @@ pub(crate) async fn commission_rules(explorer: &Explorer) -> Result<CommissionRu
     })
 }
 
-/// Reads validators from the node; a name that the operator has given goes before their own.
-pub(crate) async fn named_validators(
-    explorer: &Explorer,
-    query: &ValidatorsQuery,
-) -> Result<ValidatorPage, ClientError> {
-    let mut page = explorer.node.validators(query).await?;
-    apply_names(explorer, &mut page);
-    Ok(page)
-}
-
 /// Replaces registered names by those that the operator has given.
-pub(crate) fn apply_names(explorer: &Explorer, page: &mut ValidatorPage) {
+fn apply_names(explorer: &Views, page: &mut ValidatorPage) {
     for validator in &mut page.validators {
         if let Some(name) = explorer.names.of(&validator.delegate.to_string()) {
             validator.name = Some(name);
@@ -245,7 +244,7 @@ pub(crate) fn apply_names(explorer: &Explorer, page: &mut ValidatorPage) {
 
 /// Searches the node's list; returns a page with only the matches.
 pub(crate) async fn find_validators(
-    explorer: &Explorer,
+    explorer: &Views,
     is_wanted: impl Fn(&ValidatorDetails) -> bool,
 ) -> Result<ValidatorPage, ClientError> {
     let mut page = all_validators(explorer).await?;
@@ -254,17 +253,22 @@ pub(crate) async fn find_validators(
     Ok(page)
 }
 
-async fn all_validators(explorer: &Explorer) -> Result<ValidatorPage, ClientError> {
+/// Reads the whole list, and notes the registered names for all pages.
+pub(super) async fn all_validators(explorer: &Views) -> Result<ValidatorPage, ClientError> {
     let mut query = ValidatorsQuery {
         cursor: None,
         limit: Some(MAX_VALIDATORS_PAGE),
     };
     let mut found = Vec::new();
     loop {
-        let mut page = explorer.node.validators(&query).await?;
+        let mut page = explorer.state.node.validators(&query).await?;
         found.append(&mut page.validators);
         query.cursor = page.next_cursor.take();
         if query.cursor.is_none() {
+            let names = found
+                .iter()
+                .filter_map(|it| Some((it.delegate.to_string(), it.name.clone()?)));
+            explorer.names.set_registered(names.collect());
             page.validators = found;
             return Ok(page);
         }
@@ -273,14 +277,14 @@ async fn all_validators(explorer: &Explorer) -> Result<ValidatorPage, ClientErro
 
 /// Gives each validator of a page its totals.
 pub(crate) async fn add_histories(
-    explorer: &Explorer,
+    explorer: &Views,
     page: &mut ValidatorPage,
 ) -> Result<(), ExploreError> {
     complete(explorer, &mut attributed_snapshot(explorer).await?, page).await
 }
 
 async fn complete(
-    explorer: &Explorer,
+    explorer: &Views,
     snapshot: &mut Snapshot,
     page: &mut ValidatorPage,
 ) -> Result<(), ExploreError> {
@@ -295,6 +299,10 @@ async fn complete(
     let attendance = Attendance::read(snapshot).await?;
     page.counted_slots = attendance.slots().unwrap_or(page.counted_slots);
     for details in &mut page.validators {
+        // The node lists the seat of an expelled key until the epoch ends, although the key cannot use it.
+        details
+            .seat
+            .take_if(|_| matches!(details.state, KeyState::Slashed | KeyState::Excluded));
         let mut history = histories.remove(&details.delegate).unwrap_or_default();
         history.is_online = observation.is_online(details, &history);
         attendance.apply(details, &history);
@@ -319,21 +327,21 @@ pub(crate) fn weight(
 }
 
 /// Takes a snapshot after asking the node whose the new empty slots were.
-fn attributed_snapshot(explorer: &Explorer) -> BoxFuture<'_, Result<Snapshot, ExploreError>> {
+fn attributed_snapshot(explorer: &Views) -> BoxFuture<'_, Result<Snapshot, ExploreError>> {
     Box::pin(async move {
         let mut snapshot = explorer.snapshot().await?;
         if !snapshot.reader.has_pending_gaps().await? {
             return Ok(snapshot);
         }
         drop(snapshot);
-        attribute_slots(explorer).await;
-        Ok(explorer.snapshots.take().await?)
+        attribute_slots(&explorer.state).await;
+        Ok(explorer.state.snapshots.take().await?)
     })
 }
 
 /// Returns whether the network's blocks are sealed by validators; a network that is not known yet
 /// counts as one, so that the node is asked.
-pub(crate) fn has_validators(explorer: &Explorer) -> bool {
-    let network = explorer.follower.network();
+pub(crate) fn has_validators(explorer: &Views) -> bool {
+    let network = explorer.network();
     network.is_none_or(|it| it.is_sealed)
 }

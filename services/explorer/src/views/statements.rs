@@ -15,9 +15,10 @@ use synod_service::page::Paged;
 use utoipa::ToSchema;
 
 use super::filter::{Dates, ScriptId};
+use super::paging::{BATCH, Batches};
 use super::wallet_scan::{self, GapLimit};
-use crate::state::Explorer;
 use crate::texts::Texts;
+use crate::views::Views;
 
 /// Whose statement it is.
 pub(crate) enum Subject {
@@ -29,7 +30,7 @@ pub(crate) enum Subject {
 
 /// The owner of a wallet's stake: the given one, or else that of a demo wallet.
 pub(crate) fn stake_owner(
-    explorer: &Explorer,
+    explorer: &Views,
     wallet: &str,
     given: Option<KeyHashHex>,
 ) -> Option<KeyHashHex> {
@@ -60,9 +61,9 @@ pub(crate) struct AccountStatement {
 
 /// A statement whose entries have not been read yet.
 pub(crate) struct OpenStatement {
-    pub(crate) snapshot: Snapshot,
-    pub(crate) account: Account,
-    pub(crate) blocks: Range<TxNumber>,
+    snapshot: Snapshot,
+    account: Account,
+    blocks: Range<TxNumber>,
     pub(crate) totals: StatementTotals,
     pub(crate) scan: Option<ScanReport>,
     _turn: Option<ScanTurn>,
@@ -71,7 +72,7 @@ pub(crate) struct OpenStatement {
 impl OpenStatement {
     /// The inner error says what is wrong with a wallet.
     pub(crate) async fn new(
-        explorer: &Explorer,
+        explorer: &Views,
         subject: &Subject,
         dates: &Dates,
         t: &Texts,
@@ -107,6 +108,38 @@ impl OpenStatement {
         }))
     }
 
+    /// Reads all entries, between one for the `opening` and one for the `closing` balance.
+    pub(crate) async fn entries(
+        mut self,
+        explorer: &Views,
+        dates: &Dates,
+    ) -> Result<Batches<StatementEntry>, ExploreError> {
+        let (Range { start, end }, totals) = (self.blocks, self.totals);
+        let (first_time, last_time) =
+            period(&mut self.snapshot, dates, explorer.clock.now()).await?;
+        let balance = |kind, time, balance_sat| StatementEntry {
+            kind,
+            time,
+            balance_sat,
+            ..StatementEntry::default()
+        };
+        let read = move |snapshot, from: (Account, TxNumber)| async move {
+            let is_first = from.1 == start;
+            let (mut rows, next) = batch(snapshot, from, end).await?;
+            if is_first {
+                let time = first_time
+                    .or(rows.first().map(|row| row.time))
+                    .unwrap_or(last_time);
+                rows.insert(0, balance("opening", time, totals.opening_sat));
+            }
+            if next.is_none() {
+                rows.push(balance("closing", last_time, totals.closing_sat));
+            }
+            Ok((rows, next))
+        };
+        Batches::read(explorer, (self.snapshot, (self.account, start)), read).await
+    }
+
     pub(crate) async fn page(
         mut self,
         cursor: Option<i64>,
@@ -138,4 +171,49 @@ impl OpenStatement {
             next_cursor: next.map(|next| next.column().to_string()),
         })
     }
+}
+
+/// Returns the first second of a period, if it has one, and the last that has passed.
+async fn period(
+    snapshot: &mut Snapshot,
+    dates: &Dates,
+    now: i64,
+) -> Result<(Option<i64>, i64), ExploreError> {
+    let tip = snapshot.reader.block_at(snapshot.tip.height).await?;
+    let (seconds, now) = (
+        dates.seconds(),
+        tip.map_or(now, |it| now.max(it.header.time.into())),
+    );
+    Ok((
+        (seconds.start > 0).then_some(seconds.start),
+        now.max(seconds.start).min(seconds.end - 1),
+    ))
+}
+
+/// Reads the entries of a script without the totals.
+pub(crate) async fn history_of(
+    explorer: &Views,
+    script: [u8; 32],
+    dates: &Dates,
+) -> Result<Batches<StatementEntry>, ExploreError> {
+    let mut snapshot = explorer.snapshot().await?;
+    let account = snapshot.account(vec![script], None).await?;
+    let Range { start, end } = snapshot.blocks_of(&dates.seconds()).await?;
+    Batches::read(
+        explorer,
+        (snapshot, (account, start)),
+        move |snapshot, from| batch(snapshot, from, end),
+    )
+    .await
+}
+
+async fn batch(
+    mut snapshot: Snapshot,
+    (account, from): (Account, TxNumber),
+    end: TxNumber,
+) -> Result<(Vec<StatementEntry>, Option<(Account, TxNumber)>), ExploreError> {
+    let (rows, next) = snapshot
+        .statement_entries(&account, from..end, BATCH)
+        .await?;
+    Ok((rows, next.map(|next| (account, next))))
 }

@@ -1,9 +1,13 @@
 //! Transactions, with their state and their parties.
 
 pub(crate) mod counterparties;
+pub(crate) mod details;
 pub(crate) mod draft;
 pub(crate) mod filters;
+pub(crate) mod lists;
+pub(crate) mod page;
 pub(crate) mod payments;
+pub(crate) mod proof;
 
 use std::collections::BTreeMap;
 
@@ -14,17 +18,16 @@ use synod_explorer_index::snapshot::Snapshot;
 use synod_explorer_index::store::Dropped;
 use synod_primitives::{Script, Transaction, Txid, hex};
 use synod_references::Reference;
-use synod_service::ApiError;
 use utoipa::ToSchema;
 
 use self::counterparties::Party;
 use super::blocks::{BlockProposer, Coinbases};
 use super::scripts::address_of;
-use crate::state::Explorer;
-use crate::state::refusal::read_error;
+use crate::state::consensus_health::ConsensusHealth;
+use crate::views::Views;
 
 /// Finds a transaction wherever it is or was.
-pub(crate) async fn find(
+pub(super) async fn find(
     snapshot: &mut Snapshot,
     txid: Txid,
     dropped: Option<Dropped>,
@@ -55,27 +58,77 @@ pub(crate) fn references(transaction: &Transaction) -> BTreeMap<usize, Reference
 }
 
 /// Returns whether the network has stake. On others, the scripts of stake are ordinary witness programs.
-pub(crate) fn has_stake(explorer: &Explorer) -> bool {
+pub(crate) fn has_stake(explorer: &Views) -> bool {
     explorer
-        .follower
         .network()
         .is_some_and(|network| network.has_validators())
 }
 
-/// Returns the hash in hex that a timestamp publishes. A timestamp has those 32 bytes, and at most its change.
+/// Returns the hash in hex that a timestamp publishes.
 pub(crate) fn timestamp_hash(view: &TxView) -> Option<String> {
-    let outputs = view.transaction.outputs();
-    if outputs.len() > 2 || TxKind::of(view, false) != TxKind::Payment {
-        return None;
+    view.timestamp_hash().map(hex::encode)
+}
+
+/// Returns whether a transaction is in the chain or in the mempool.
+pub(crate) async fn is_current(explorer: &Views, txid: Txid) -> Result<bool, ExploreError> {
+    Ok(explorer.snapshot().await?.tx_status(txid).await?.is_some())
+}
+
+/// How far a transaction has come.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Stage {
+    Final,
+    /// With its confirmations.
+    Confirmed(u32),
+    /// In the mempool, and expected in a block; 0 is the next one.
+    Projected(usize),
+    /// In the mempool, with no block to expect it in.
+    Waiting,
+    /// In the mempool of a network that makes no blocks.
+    Halted,
+    Stale,
+    Dropped,
+}
+
+/// A transaction as every page and list has it.
+pub(crate) struct ListedTx {
+    pub(crate) view: TxView,
+    pub(crate) stage: Stage,
+}
+
+impl ListedTx {
+    pub(super) fn list(explorer: &Views, snapshot: &Snapshot, views: Vec<TxView>) -> Vec<Self> {
+        let health = explorer.consensus_health();
+        views
+            .into_iter()
+            .map(|view| Self::new(view, snapshot, health))
+            .collect()
     }
-    let mut scripts = outputs.iter().map(|it| it.script_pubkey.as_bytes());
-    scripts.find_map(|script| match script {
-        // `OP_RETURN`, and a push of 32 bytes.
-        [0x6a, 32, hash @ ..] if hash.len() == 32 && !synod_references::is_data_script(script) => {
-            Some(hex::encode(hash))
-        }
-        _ => None,
-    })
+
+    fn new(view: TxView, snapshot: &Snapshot, health: ConsensusHealth) -> Self {
+        let stage = match view.status {
+            TxStatus::Confirmed { number, .. }
+                if Some(number.height()) <= snapshot.pool.final_height =>
+            {
+                Stage::Final
+            }
+            TxStatus::Confirmed { number, .. } => {
+                Stage::Confirmed(snapshot.tip.height.saturating_sub(number.height()) + 1)
+            }
+            TxStatus::Mempool { .. } if health.is_halted() => Stage::Halted,
+            TxStatus::Mempool { .. } if health == ConsensusHealth::SettingsDiffer => Stage::Waiting,
+            TxStatus::Mempool { .. } => {
+                let block = snapshot
+                    .pool
+                    .projection()
+                    .block_of(&view.transaction.txid());
+                block.map_or(Stage::Waiting, Stage::Projected)
+            }
+            TxStatus::Stale => Stage::Stale,
+            TxStatus::Left { .. } => Stage::Dropped,
+        };
+        Self { view, stage }
+    }
 }
 
 /// The most senders, and the most recipients, that a summary lists.
@@ -97,9 +150,9 @@ pub(crate) struct TransactionSummary {
     /// Where it is.
     pub(crate) status: TransactionState,
     /// 0 unless it is confirmed.
-    confirmations: u32,
+    pub(crate) confirmations: u32,
     /// Whether its block is final. Always false under proof of work.
-    is_final: bool,
+    pub(crate) is_final: bool,
     /// Null unless it is confirmed.
     pub(crate) block: Option<TransactionBlock>,
     /// The Unix time of its block, or else of its arrival in the mempool; null if it is stale.
@@ -153,7 +206,7 @@ pub(crate) struct Counterparty {
     /// Null for a script without an address.
     pub(crate) address: Option<String>,
     /// The name that the pages show; null if it has none.
-    name: Option<String>,
+    pub(crate) name: Option<String>,
     /// The locking script in hex.
     pub(crate) script: String,
     /// The amount.
@@ -180,14 +233,12 @@ impl Counterparty {
 }
 
 impl TransactionSummary {
-    pub(crate) async fn list(
-        explorer: &Explorer,
+    pub(super) async fn list(
+        explorer: &Views,
         snapshot: &mut Snapshot,
         views: &[TxView],
-    ) -> Result<Vec<Self>, ApiError> {
-        let mut summaries = Self::complete(explorer, snapshot, views)
-            .await
-            .map_err(read_error)?;
+    ) -> Result<Vec<Self>, ExploreError> {
+        let mut summaries = Self::complete(explorer, snapshot, views).await?;
         for summary in &mut summaries {
             summary.senders.truncate(MAX_PARTIES);
             summary.recipients.truncate(MAX_PARTIES);
@@ -196,8 +247,8 @@ impl TransactionSummary {
     }
 
     /// Summarizes transactions with all their senders and recipients.
-    pub(crate) async fn complete(
-        explorer: &Explorer,
+    async fn complete(
+        explorer: &Views,
         snapshot: &mut Snapshot,
         views: &[TxView],
     ) -> Result<Vec<Self>, ExploreError> {
@@ -205,16 +256,6 @@ impl TransactionSummary {
             .iter()
             .filter_map(|view| Some(view.number()?.height()))
             .collect();
-        Self::with_proposers_of(heights, explorer, snapshot, views).await
-    }
-
-    /// The same, naming only the proposers of these heights, which takes a request to the node.
-    pub(crate) async fn with_proposers_of(
-        heights: Vec<u32>,
-        explorer: &Explorer,
-        snapshot: &mut Snapshot,
-        views: &[TxView],
-    ) -> Result<Vec<Self>, ExploreError> {
         let coinbases = Coinbases::read(explorer, snapshot, heights).await?;
         let tip = snapshot.tip.height;
         Ok(views
@@ -223,7 +264,12 @@ impl TransactionSummary {
             .collect())
     }
 
-    fn new(explorer: &Explorer, view: &TxView, coinbases: &Coinbases<'_>, tip: u32) -> Self {
+    pub(super) fn new(
+        explorer: &Views,
+        view: &TxView,
+        coinbases: &Coinbases<'_>,
+        tip: u32,
+    ) -> Self {
         let (status, block) = match view.status {
             TxStatus::Confirmed { number, block, .. } => {
                 let block = TransactionBlock {

@@ -6,8 +6,8 @@ use synod_explorer_index::snapshot::Snapshot;
 
 use super::search::input::descriptors_in_file;
 use super::secrets::contains_secret;
-use crate::state::Explorer;
 use crate::texts::Texts;
+use crate::views::Views;
 
 /// The same default and maximum as in the wallet, so that both show the same figures.
 const DEFAULT_GAP: u32 = 500;
@@ -32,17 +32,31 @@ impl TryFrom<String> for GapLimit {
     }
 }
 
+impl GapLimit {
+    /// Continues a link's query with the gap limit, if the visitor has chosen one.
+    pub(crate) fn parameter(gap_limit: Option<Self>) -> String {
+        gap_limit.map_or_else(String::new, |gap| format!("&gap_limit={}", gap.0))
+    }
+
+    /// Reads the gap limit that an exported wallet needs, if that is above the default.
+    pub(super) fn of_file(text: &str) -> Option<Self> {
+        let file: serde_json::Value = serde_json::from_str(text).ok()?;
+        let gap = u32::try_from(file["gap_limit"].as_u64()?).unwrap_or(MAX_GAP);
+        (gap > DEFAULT_GAP).then_some(Self(gap.min(MAX_GAP)))
+    }
+}
+
 /// A scanned wallet, with the state that the scan saw.
 pub(crate) struct Scanned {
-    pub(crate) snapshot: Snapshot,
+    pub(super) snapshot: Snapshot,
     pub(crate) wallet: WalletScan,
     /// Kept while the wallet's history is read, which can cost as much as the scan.
-    pub(crate) turn: ScanTurn,
+    pub(super) turn: ScanTurn,
 }
 
 /// Scans a descriptor, an extended public key or a named wallet. The inner error says what is wrong with the query.
 pub(crate) async fn scan(
-    explorer: &Explorer,
+    explorer: &Views,
     query: &str,
     gap_limit: Option<GapLimit>,
     t: &Texts,
@@ -51,7 +65,7 @@ pub(crate) async fn scan(
         return Ok(Err(t.search_secret.to_owned()));
     }
     let exported = descriptors_in_file(query);
-    let mut turn = explorer.scanner.turn().await?;
+    let mut turn = explorer.state.scanner.turn().await?;
     let branches = match explorer.names.wallet(query) {
         Some(wallet) => wallet.branches.clone(),
         None => match turn.read(exported.as_deref().unwrap_or(query)).await? {
@@ -60,7 +74,9 @@ pub(crate) async fn scan(
         },
     };
     let mut snapshot = explorer.snapshot().await?;
-    let gap_limit = gap_limit.map_or(DEFAULT_GAP, |it| it.0);
+    let gap_limit = gap_limit
+        .or(GapLimit::of_file(query))
+        .map_or(DEFAULT_GAP, |it| it.0);
     let found = turn.scan(&mut snapshot, &branches, gap_limit).await?;
     Ok(found.map(|wallet| Scanned {
         snapshot,

@@ -295,8 +295,8 @@ async fn the_fee_of_a_stale_payment_is_unknown_once_its_parent_has_left_the_chai
     let file = explorer
         .text(&format!("/block/{stale}/transactions.csv"))
         .await;
-    let row = format!("{},1,1,0.00000700,,{},\r\n", child.txid(), tx["vsize"]);
-    assert!(file.ends_with(&row), "{file}");
+    let row = format!("{},1,1,0.00000700,,{},,", child.txid(), tx["vsize"]);
+    assert!(file.contains(&row), "{file}");
     let page = explorer.text(&format!("/tx/{}", child.txid())).await;
     assert!(!page.contains("sat/vB"), "{page}");
     explorer.stop().await.expect("a clean stop");

@@ -4,11 +4,12 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 /// The top-level modules from the bottom up. Each may import those of lower layers, and none of its own layer.
-const LAYERS: [&[&str]; 6] = [
+const LAYERS: [&[&str]; 7] = [
     &["error", "instance", "proxy", "texts", "truncation"],
     &["state"],
     &["views"],
     &["actions"],
+    &["site"],
     &["electrum", "esplora", "export", "pages", "v1", "webhooks"],
     &ASSEMBLY,
 ];

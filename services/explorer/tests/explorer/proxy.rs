@@ -124,7 +124,8 @@ async fn a_request_of_http_1_0_is_not_local() {
     let explorer = start(&node).await;
     for (version, is_allowed) in [(Version::HTTP_11, true), (Version::HTTP_10, false)] {
         let request = explorer.client.post(format!("{}/v1/names", explorer.url));
-        let request = request.json(&json!([{ "type": "tx", "ref": "00ff", "label": "Rent" }]));
+        let request =
+            request.json(&json!([{ "type": "tx", "ref": "0f".repeat(32), "label": "Rent" }]));
         let response = request.version(version).send().await.expect("a response");
         assert_eq!(response.status().is_success(), is_allowed, "{version:?}");
     }
@@ -178,7 +179,7 @@ async fn proxied_requests_to_operator_routes_are_refused_unless_editing_is_enabl
         let explorer = start_with(config).await;
         explorer.wait_ready().await;
         let url = |path: &str| format!("{}{path}", explorer.url);
-        let name = json!([{ "type": "tx", "ref": "00ff", "label": "Rent" }]);
+        let name = json!([{ "type": "tx", "ref": "0f".repeat(32), "label": "Rent" }]);
         for request in [
             explorer.client.post(url("/v1/names")).json(&name),
             explorer

@@ -221,11 +221,15 @@ async fn validators_votes_and_evidence_are_shown_in_both_languages() {
     }
     let slots = explorer.text("/slots.csv").await;
     assert!(
-        slots.contains("slot,unix_time,delegate\r\n") && slots.lines().count() > 1,
+        slots.contains("slot,unix_time,delegate,name\r\n") && slots.lines().count() > 1,
         "{slots}"
     );
     let votes = explorer.text("/finality.csv").await;
-    assert!(votes.ends_with(",3,4500000000,true,\r\n"), "{votes}");
+    let row = format!(
+        ",3,4500000000,true,,,{},2,4,6000000000,\r\n",
+        "44".repeat(32)
+    );
+    assert!(votes.ends_with(&row), "{votes}");
     let evidence = page(&explorer, "/evidence").await;
     assert!(evidence.contains("Two blocks for slot 17") && evidence.contains(&"77".repeat(32)));
     for path in PAGES {

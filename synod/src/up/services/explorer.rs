@@ -31,8 +31,7 @@ pub(in crate::up) struct ExplorerContext<'a> {
     pub(in crate::up) data: &'a DataDir,
     pub(in crate::up) network: &'a Network,
     pub(in crate::up) names: &'a Arc<Names>,
-    /// The nodes whose tips are shown.
-    pub(in crate::up) nodes: &'a [TokenEndpoint],
+
     /// The wallet service that the faucet pays from.
     pub(in crate::up) wallet: &'a TokenEndpoint,
 }
@@ -52,7 +51,6 @@ pub(in crate::up) fn start(
         data,
         network,
         names,
-        nodes,
         wallet,
     } = context;
     let wallets = WalletClient::new(&wallet.url)?.with_token(&wallet.token)?;
@@ -67,7 +65,7 @@ pub(in crate::up) fn start(
     config.process_clock = Some(clock::reading);
     config.handle = network.memory.explorer.clone();
     config.faults = network.memory.faults.clone().map(|it| it.explorer);
-    config.other_nodes = nodes.iter().map(|service| service.url.clone()).collect();
+
     config.faucet = Some(Arc::new(faucet));
     config.instance = Some(instance::load(data.path())?);
     config.retarget = retarget(network);

@@ -41,7 +41,7 @@ const MINE_BATCH: u32 = 100;
 ///
 /// # Errors
 /// Their folder cannot be read.
-pub(super) fn names(args: &UpArgs, data: &DataDir) -> Result<Vec<String>> {
+pub(in crate::up) fn names(args: &UpArgs, data: &DataDir) -> Result<Vec<String>> {
     let mut names: Vec<String> = args.wallet.iter().map(|(name, _)| name.clone()).collect();
     for entry in fs::read_dir(data.join(NAMES)).into_iter().flatten() {
         let entry = entry?;

@@ -13,7 +13,11 @@ impl NodeClient {
 
     /// Reads `GET /v1/reward-pool`.
     pub async fn reward_pool(&self, query: &RewardPoolQuery) -> Result<RewardPool, ClientError> {
-        let given = [("owner", query.owner), ("delegate", query.delegate)];
+        let given = [
+            ("owner", query.owner),
+            ("delegate", query.delegate),
+            ("delegators_of", query.delegators_of),
+        ];
         let query = Vec::from_iter(
             given
                 .into_iter()

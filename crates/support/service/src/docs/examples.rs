@@ -18,7 +18,11 @@ pub(super) struct Recorded {
 /// Gives an example to the required parameters, the body and the responses of an operation.
 pub(super) fn add(operation: &mut Value, recorded: &Recorded, document: &Value) {
     if let Some(Value::Array(parameters)) = operation.get_mut("parameters") {
-        for parameter in parameters.iter_mut().filter(|it| it["required"] == true) {
+        for parameter in parameters {
+            if parameter["required"] != true {
+                leave_empty(parameter);
+                continue;
+            }
             let name = parameter["name"].as_str().unwrap_or_default();
             let example = of_schema(&parameter["schema"]).or(recorded.parameters.get(name));
             let example = example.cloned();
@@ -39,6 +43,19 @@ pub(super) fn add(operation: &mut Value, recorded: &Recorded, document: &Value) 
                 fill(content, recorded.responses[status].get(media_type).cloned());
             }
         }
+    }
+}
+
+/// Swagger UI sends the example or the default of an optional parameter unasked, but not the `examples` of its schema.
+fn leave_empty(parameter: &mut Value) {
+    let take = |from: &mut Value, name: &str| from.as_object_mut()?.remove(name);
+    let stated = take(parameter, "example");
+    let Some(schema) = parameter.get_mut("schema") else {
+        return;
+    };
+    take(schema, "default");
+    if let Some(example) = stated.or(take(schema, "example")) {
+        schema["examples"] = Value::Array(vec![example]);
     }
 }
 

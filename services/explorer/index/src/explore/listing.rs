@@ -98,6 +98,12 @@ impl TxFilter {
 }
 
 impl TxView {
+    /// Returns the hash that it publishes, if it is a timestamp.
+    pub fn timestamp_hash(&self) -> Option<[u8; 32]> {
+        let (_, hash) = crate::terms::timestamp(&self.transaction)?;
+        (TxKind::of(self, false) == TxKind::Payment).then_some(hash)
+    }
+
     /// Returns the Unix time of its block, or else of its arrival in the mempool.
     pub fn time(&self) -> Option<i64> {
         match self.status {
@@ -183,7 +189,7 @@ impl Snapshot {
             let numbers = match (&filter.reference, &filter.script) {
                 (Some(reference), _) => {
                     reader
-                        .with_reference(reference, range.clone(), batch)
+                        .with_reference(reference.as_str().as_bytes(), range.clone(), batch)
                         .await?
                 }
                 (None, Some(script)) => {

@@ -10,7 +10,9 @@ use crate::store::BlockRecord;
 /// The sibling hashes on the path from the leaf to the root.
 #[derive(Clone, Debug)]
 pub struct BranchProof {
+    /// The height of the block.
     pub height: u32,
+    /// The position of the transaction in it.
     pub position: u32,
     /// From the leaf up, as ids are shown.
     pub branch: Vec<Txid>,

@@ -147,7 +147,7 @@ impl Snapshot {
         let all = TxNumber::new(0, 0)..TxNumber::new(u32::MAX, 0);
         let numbers = self
             .reader
-            .with_reference(reference, all, limit + 1)
+            .with_reference(text.as_bytes(), all, limit + 1)
             .await?;
         let mut views = self.txs_at(&numbers).await?;
         let unconfirmed = self.pool.lookup.with_reference(text).take(most);
@@ -166,6 +166,25 @@ impl Snapshot {
                 views.extend(self.gone_tx(txid, dropped).await?);
             }
         }
+        Ok(views)
+    }
+
+    /// Lists the transactions that publish a hash, up to `limit` each of the chain and the mempool, the newest first.
+    pub async fn timestamps_of(
+        &mut self,
+        hash: &[u8; 32],
+        limit: u32,
+    ) -> Result<Vec<TxView>, ExploreError> {
+        let unconfirmed = self.pool.lookup.with_timestamp(*hash).take(limit as usize);
+        let unconfirmed = unconfirmed.filter_map(|txid| self.pool.get(txid));
+        let mut views = Vec::from_iter(unconfirmed.map(|entry| Self::pool_view(entry)));
+        let (term, all) = (
+            crate::terms::encode_timestamp(hash),
+            TxNumber::new(0, 0)..TxNumber::new(u32::MAX, 0),
+        );
+        let numbers = self.reader.with_reference(&term, all, limit).await?;
+        views.extend(self.txs_at(&numbers).await?);
+        views.retain(|view| view.timestamp_hash().is_some());
         Ok(views)
     }
 

@@ -54,12 +54,17 @@ impl IdentityError {
 /// The public properties of the network.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Network {
+    /// Its name in the chain spec.
     pub name: String,
+    /// The chain id in hex.
     pub chain_id: String,
+    /// The name of its consensus engine.
     pub engine: String,
     /// Validators seal the blocks; else miners search for them.
     pub is_sealed: bool,
+    /// The confirmations after which a coinbase can be spent; `None` if the node has not reported that.
     pub coinbase_maturity: Option<u32>,
+    /// `None` under an engine without stake.
     pub stake: Option<StakeTerms>,
 }
 

@@ -1,7 +1,7 @@
 //! What the history of stake needs from the node.
 
-use synod_api::ClientError;
 use synod_api::node::{ChainParameters, MissedSlots, RewardPool, RewardPoolQuery};
+use synod_api::{ClientError, KeyHashHex};
 
 use super::{Node, PAGE_TIMEOUT};
 use crate::stake::Staker;
@@ -15,8 +15,19 @@ impl Node {
             Staker::Owner(owner) => query.owner = Some(owner),
             Staker::Validator(delegate) => query.delegate = Some(delegate),
         }
+        self.reward_pool(&query).await
+    }
+
+    /// The same for all delegators of a validator.
+    pub async fn accrued_by_delegators(&self, delegate: KeyHashHex) -> Option<RewardPool> {
+        let mut query = RewardPoolQuery::default();
+        query.delegators_of = Some(delegate);
+        self.reward_pool(&query).await
+    }
+
+    async fn reward_pool(&self, query: &RewardPoolQuery) -> Option<RewardPool> {
         let client = self.client();
-        let pool = tokio::time::timeout(PAGE_TIMEOUT, client.reward_pool(&query));
+        let pool = tokio::time::timeout(PAGE_TIMEOUT, client.reward_pool(query));
         pool.await
             .ok()?
             .ok()

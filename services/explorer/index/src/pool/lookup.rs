@@ -1,4 +1,4 @@
-//! Finds transactions of the mempool by their references, record keys and stakers.
+//! Finds transactions of the mempool by their references, timestamps, record keys and stakers.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -44,6 +44,7 @@ impl ByKey {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct PoolLookup {
     references: ByKey,
+    timestamps: ByKey,
     record_keys: ByKey,
     stakers: ByKey,
 }
@@ -54,6 +55,9 @@ impl PoolLookup {
         for reference in terms::references(&entry.transaction).values() {
             let key = sha256(reference.as_str().as_bytes());
             self.references.set(key, entry, is_present);
+        }
+        if let Some((_, hash)) = terms::timestamp(&entry.transaction) {
+            self.timestamps.set(hash, entry, is_present);
         }
         for change in entry.write.iter().flat_map(|write| write.changes()) {
             let key = sha256(change.key.as_bytes());
@@ -81,6 +85,10 @@ impl PoolLookup {
         key: &str,
     ) -> impl Iterator<Item = &'l Txid> + use<'l> {
         self.record_keys.newest_first(sha256(key.as_bytes()))
+    }
+
+    pub(crate) fn with_timestamp(&self, hash: [u8; 32]) -> impl Iterator<Item = &Txid> {
+        self.timestamps.newest_first(hash)
     }
 
     pub(crate) fn with_staker(&self, staker: Staker) -> impl Iterator<Item = &Txid> {

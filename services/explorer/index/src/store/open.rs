@@ -99,6 +99,11 @@ static SCHEMA: Schema = Schema::new(
             "search",
             include_str!("../../../../../migrations/explorer/0016_search.sql"),
         ),
+        (
+            17,
+            "timestamps",
+            include_str!("../../../../../migrations/explorer/0017_timestamps.sql"),
+        ),
     ],
 );
 

@@ -1,9 +1,8 @@
-//! The payment references of the active chain.
+//! The payment references and the timestamps of the active chain.
 
 use std::ops::Range;
 
 use synod_primitives::{Script, Transaction};
-use synod_references::Reference;
 
 use super::bulk::Bulk;
 use super::query::query;
@@ -12,17 +11,17 @@ use super::value::Row;
 use super::{Reader, StoreError, TxNumber, WriteTx};
 use crate::terms;
 
-/// The reference of an output.
+/// The reference of an output, or the encoded hash that it publishes.
 #[derive(Debug)]
 pub(crate) struct ReferenceRow {
     number: TxNumber,
     vout: u32,
-    reference: Reference,
+    reference: Vec<u8>,
 }
 
 impl ReferenceRow {
     pub(crate) fn of(transaction: &Transaction, number: TxNumber) -> Vec<Self> {
-        let row = |(vout, reference): (usize, Reference)| {
+        let row = |(vout, reference): (usize, Vec<u8>)| {
             Some(Self {
                 number,
                 vout: u32::try_from(vout).ok()?,
@@ -30,7 +29,10 @@ impl ReferenceRow {
             })
         };
         let references = terms::references(transaction).into_iter();
-        references.filter_map(row).collect()
+        let references = references.map(|(vout, it)| (vout, it.as_str().as_bytes().to_vec()));
+        let timestamp = terms::timestamp(transaction)
+            .map(|(vout, hash)| (vout, terms::encode_timestamp(&hash)));
+        references.chain(timestamp).filter_map(row).collect()
     }
 }
 
@@ -43,7 +45,7 @@ impl WriteTx<'_> {
             tail: "ON CONFLICT DO NOTHING",
         };
         let rows = rows.iter().map(|row| {
-            let reference = row.reference.as_str().as_bytes();
+            let reference = row.reference.as_slice();
             [row.number.into(), row.vout.into(), reference.into()]
         });
         self.tx.run_bulk(&INSERT, rows)?;
@@ -81,7 +83,7 @@ impl Reader {
     /// Lists the transactions in a range that have a reference, the newest first.
     pub(crate) async fn with_reference(
         &mut self,
-        reference: &Reference,
+        reference: &[u8],
         range: Range<TxNumber>,
         limit: u32,
     ) -> Result<Vec<TxNumber>, StoreError> {
@@ -89,7 +91,7 @@ impl Reader {
             "SELECT DISTINCT tx_id FROM payment_references
              WHERE reference = $1 AND tx_id >= $2 AND tx_id < $3 ORDER BY tx_id DESC LIMIT $4",
         )
-        .bind(reference.as_str().as_bytes())
+        .bind(reference)
         .bind(range.start)
         .bind(range.end)
         .bind(limit)

@@ -45,6 +45,7 @@ fn delegator(row: &Row) -> Result<Delegator, StoreError> {
         bonded_sat: number(row, "bonded_sat")?,
         bond_sat: number(row, "bond_sat")?,
         rewards_sat: number(row, "rewards_sat")?,
+        accrued_sat: None,
         since_height: TxNumber::from_column(row.try_get("oldest")?).height(),
     })
 }

@@ -129,7 +129,7 @@ pub(super) async fn describe(
         allocation,
         supply_sat: issuance.map(|it| it.supply_sat(snapshot.tip.height)),
         max_data_bytes: explorer.follower.max_data_bytes(),
-        record_consistency: crate::views::records::default_consistency(explorer),
+        record_consistency: explorer.record_consistency(),
         height: snapshot.tip.height,
         synced: explorer.follower.has_caught_up(),
         time: None,

@@ -2,13 +2,14 @@
 
 use askama::Template;
 use axum::extract::Path;
+use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Redirect, Response};
 use serde::Deserialize;
-use synod_explorer_index::explore::{ExploreError, ScriptUse, TxStatus};
+use synod_explorer_index::explore::CoinCursor;
+use synod_explorer_index::explore::ScriptUse;
 use synod_explorer_index::pool::script_key;
-use synod_explorer_index::snapshot::Snapshot;
-use synod_explorer_index::store::{HistoryRow, TxNumber};
+use synod_explorer_index::store::TxNumber;
 use synod_explorer_index::{ADDRESSES, text};
 use synod_primitives::hex;
 use synod_script::{Address, Asm};
@@ -22,15 +23,11 @@ use crate::pages::frame::page::{Page, Visit, respond};
 use crate::pages::frame::parts::{Fact, height_with_finality, mono};
 use crate::pages::statistics::chart;
 use crate::pages::transaction::inputs_outputs::type_facts;
-use crate::state::Explorer;
-use crate::state::access::WithRole;
 use crate::texts::Texts;
+use crate::views::Views;
+use crate::views::addresses::{AddressView, Change, HistoryCursor};
 use crate::views::filter::Dates;
-use crate::views::paths::ROWS;
 use crate::views::search::input::refusal;
-
-/// Rows of history on one page.
-const PAGE: u32 = ROWS as u32;
 
 /// Which page of the history.
 #[derive(Deserialize)]
@@ -122,7 +119,7 @@ struct Subject {
 
 /// Shows an address.
 pub(crate) async fn address(
-    WithRole(explorer): WithRole,
+    State(explorer): State<Views>,
     visit: Visit,
     Path(text): Path<String>,
     PageQuery(cursor): PageQuery<Cursor>,
@@ -152,7 +149,7 @@ pub(crate) async fn address(
 
 /// Shows a script that has no address, by its hash.
 pub(crate) async fn script(
-    WithRole(explorer): WithRole,
+    State(explorer): State<Views>,
     visit: Visit,
     Path(hash): Path<String>,
     PageQuery(cursor): PageQuery<Cursor>,
@@ -170,43 +167,40 @@ pub(crate) async fn script(
         script: None,
         is_address: false,
     };
-    let outcome = async {
-        let is_mistyped = explorer
-            .snapshot()
-            .await?
-            .reader
-            .is_mistyped_script(&key)
-            .await?;
-        if is_mistyped {
-            return Ok(not_found_page(
-                &explorer,
-                &visit,
-                t.not_found,
-                t.search_none,
-            ));
-        }
-        show(&explorer, &visit, subject, &cursor).await
-    };
-    page_or_error(&explorer, &visit, outcome.await)
+    let outcome = show(&explorer, &visit, subject, &cursor).await;
+    page_or_error(&explorer, &visit, outcome)
 }
 
-async fn show(explorer: &Explorer, visit: &Visit, subject: Subject, cursor: &Cursor) -> PageResult {
+async fn show(explorer: &Views, visit: &Visit, subject: Subject, cursor: &Cursor) -> PageResult {
     let t = visit.language.texts();
-    let mut snapshot = explorer.snapshot().await?;
-    let key = subject.key;
-    let script = match &subject.script {
-        Some(script) => Some(script.clone()),
-        None => snapshot.reader.script(&key).await?,
-    };
-    let sums = snapshot.script_use(&key).await?;
-    // A link to another part of one list keeps the part of the other.
+    let (key, from) = (subject.key, cursor.history());
     let place = cursor.coins.as_deref().and_then(coins::parse_place);
-    let history_part = match cursor.before() {
-        Some(number) => format!("before={}&", cursor_of(number)),
-        None if cursor.pending > 0 => format!("pending={}&", cursor.pending),
-        None => String::new(),
+    let coins_from = place.unwrap_or(CoinCursor::Unconfirmed(0));
+    let Some(found) = AddressView::load(explorer, &key, subject.script, from, coins_from).await?
+    else {
+        return Ok(not_found_page(explorer, visit, t.not_found, t.search_none));
     };
-    let balances = snapshot.balances(&key).await?;
+    // A link to another part of one list keeps the part of the other.
+    let is_first = from == HistoryCursor::Unconfirmed(0);
+    let history_part = if is_first {
+        String::new()
+    } else {
+        format!("{}&", history_query(from))
+    };
+    let coins_part = place.map_or_else(String::new, |it| {
+        format!("&coins={}", coins::write_place(it))
+    });
+    let history = History {
+        rows: found
+            .history
+            .iter()
+            .map(|it| ChangeRow::of(it, explorer, t))
+            .collect(),
+        older: found
+            .older_history
+            .map(|it| format!("{}?{}{coins_part}#history", subject.path, history_query(it))),
+        is_first,
+    };
     let title = if subject.is_address {
         t.address
     } else {
@@ -216,13 +210,13 @@ async fn show(explorer: &Explorer, visit: &Visit, subject: Subject, cursor: &Cur
     let label = explorer.names.of(&subject.name);
     let page = AddressPage {
         page: Page::new(explorer, visit, title).api(api),
-        sums: Sums::of(&sums),
-        facts: facts(explorer, &key, script.as_ref(), t),
+        sums: Sums::of(&found.sums),
+        facts: facts(explorer, &key, found.script.as_ref(), t),
         qr: match subject.is_address {
             true => qr(&subject.name, t),
             false => Html::default(),
         },
-        chart: chart::line(t.balance, &balances, t, |sat| {
+        chart: chart::line(t.balance, &found.balances, t, |sat| {
             let coins = text::coins(sat.round() as i64);
             format!(
                 "{} {}",
@@ -230,10 +224,10 @@ async fn show(explorer: &Explorer, visit: &Visit, subject: Subject, cursor: &Cur
                 html::unit()
             )
         }),
-        history: history(explorer, &mut snapshot, &subject, cursor, t).await?,
-        coins: Coins::of(explorer, &mut snapshot, &key, &sums, place, t).await?,
+        history,
+        coins: Coins::of(explorer, &found, coins_from, t),
         coins_link: format!("{}?{history_part}", subject.path),
-        naming: Naming::new(explorer, "addr", &subject.name, label.clone()),
+        naming: Naming::new(visit, "addr", &subject.name, label.clone()),
         label,
         wallet: explorer
             .names
@@ -252,52 +246,38 @@ async fn show(explorer: &Explorer, visit: &Visit, subject: Subject, cursor: &Cur
 }
 
 impl Cursor {
-    fn before(&self) -> Option<TxNumber> {
-        self.before.as_deref().and_then(parse_cursor)
+    fn history(&self) -> HistoryCursor {
+        let before = self.before.as_deref().and_then(parse_cursor);
+        before.map_or(
+            HistoryCursor::Unconfirmed(self.pending),
+            HistoryCursor::Before,
+        )
     }
 }
 
-/// Lists a page of the history: what is not confirmed first.
-async fn history(
-    explorer: &Explorer,
-    snapshot: &mut Snapshot,
-    subject: &Subject,
-    cursor: &Cursor,
-    t: &Texts,
-) -> Result<History, ExploreError> {
-    let (key, before) = (&subject.key, cursor.before());
-    let mut rows = match before {
-        None => pending_rows(snapshot, key, cursor.pending, explorer.clock.now(), t),
-        Some(_) => Vec::new(),
-    };
-    let place = cursor.coins.as_deref().and_then(coins::parse_place);
-    let coins_part = place.map(|it| format!("&coins={}", coins::write_place(it)));
-    let coins_part = coins_part.unwrap_or_default();
-    // What is confirmed follows when all that is not was shown.
-    let seen = cursor.pending.saturating_add(rows.len());
-    let older = if before.is_none() && snapshot.pool.of_script(key).nth(seen).is_some() {
-        Some(format!(
-            "{}?pending={seen}{coins_part}#history",
-            subject.path
-        ))
-    } else {
-        let history = snapshot.script_history(key, before, PAGE).await?;
-        rows.extend(change_rows(explorer, snapshot, &history, t).await?);
-        let last = history.last().filter(|_| history.len() == PAGE as usize);
-        last.map(|row| {
-            let last = cursor_of(row.number);
-            format!("{}?before={last}{coins_part}#history", subject.path)
-        })
-    };
-    Ok(History {
-        rows,
-        older,
-        is_first: before.is_none() && cursor.pending == 0,
-    })
+fn history_query(cursor: HistoryCursor) -> String {
+    match cursor {
+        HistoryCursor::Unconfirmed(seen) => format!("pending={seen}"),
+        HistoryCursor::Before(number) => format!("before={}", cursor_of(number)),
+    }
+}
+
+impl ChangeRow {
+    fn of(change: &Change, explorer: &Views, t: &Texts) -> Self {
+        Self {
+            link: html::link("tx", &change.txid.to_string()),
+            change: html::change(change.sat),
+            status: match change.height {
+                Some(height) => height_with_finality(explorer, height, t),
+                None => html::badge("pending", t.unconfirmed),
+            },
+            when: html::age(change.time, explorer.clock.now(), t),
+        }
+    }
 }
 
 fn facts(
-    explorer: &Explorer,
+    explorer: &Views,
     key: &[u8; 32],
     script: Option<&synod_primitives::Script>,
     t: &Texts,
@@ -322,53 +302,6 @@ pub(crate) fn parse_cursor(text: &str) -> Option<TxNumber> {
         .ok()
         .filter(|position| *position < 1 << 20)?;
     Some(TxNumber::new(height.parse().ok()?, position))
-}
-
-fn pending_rows(
-    snapshot: &Snapshot,
-    key: &[u8; 32],
-    seen: usize,
-    now: i64,
-    t: &Texts,
-) -> Vec<ChangeRow> {
-    let entries = snapshot.pool.of_script(key).rev().skip(seen).take(ROWS);
-    entries
-        .map(|entry| {
-            let (funded, spent) = entry.effect_on(key);
-            ChangeRow {
-                link: html::link("tx", &entry.transaction.txid().to_string()),
-                change: html::change(funded.sat - spent.sat),
-                status: html::badge("pending", t.unconfirmed),
-                when: html::age(entry.seen_at, now, t),
-            }
-        })
-        .collect()
-}
-
-async fn change_rows(
-    explorer: &Explorer,
-    snapshot: &mut Snapshot,
-    history: &[HistoryRow],
-    t: &Texts,
-) -> Result<Vec<ChangeRow>, ExploreError> {
-    let now = explorer.clock.now();
-    let numbers: Vec<TxNumber> = history.iter().map(|row| row.number).collect();
-    let views = snapshot.txs_at(&numbers).await?;
-    let rows = history.iter().zip(&views);
-    Ok(rows
-        .map(|(row, view)| {
-            let when = match view.status {
-                TxStatus::Confirmed { time, .. } => html::age(i64::from(time), now, t),
-                _ => Html::default(),
-            };
-            ChangeRow {
-                link: html::link("tx", &view.transaction.txid().to_string()),
-                change: html::change(row.funded_sat - row.spent_sat),
-                status: height_with_finality(explorer, row.number.height(), t),
-                when,
-            }
-        })
-        .collect())
 }
 
 #[cfg(test)]

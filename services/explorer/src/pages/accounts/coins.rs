@@ -1,23 +1,24 @@
 //! The unspent outputs of an address or script, in pages.
 
-use synod_explorer_index::explore::{CoinCursor, ExploreError, ScriptUse, TxStatus, Unspent};
-use synod_explorer_index::snapshot::Snapshot;
+use synod_explorer_index::explore::CoinCursor;
 use synod_explorer_index::text;
 
 use super::address::{cursor_of, parse_cursor};
 use crate::pages::frame::html::{self, Html};
 use crate::pages::frame::parts::height_with_finality;
-use crate::pages::frame::references::of_outputs;
+use crate::views::addresses::AddressView;
+use crate::views::coins::Coin;
+
 use crate::pages::transaction::inputs_outputs::output_link;
-use crate::state::Explorer;
 use crate::texts::Texts;
-use crate::views::paths::ROWS;
+use crate::views::Views;
 
 /// An output that no block spends.
 pub(crate) struct CoinRow {
     pub(crate) link: Html,
     pub(crate) value: Html,
     pub(crate) state: Html,
+    pub(crate) spendable_height: Option<String>,
     pub(crate) reference: Option<String>,
 }
 
@@ -55,73 +56,33 @@ impl Coins {
         self.rows.iter().any(|row| row.reference.is_some())
     }
 
-    pub(crate) async fn of(
-        explorer: &Explorer,
-        snapshot: &mut Snapshot,
-        script: &[u8; 32],
-        sums: &ScriptUse,
-        place: Option<CoinCursor>,
-        t: &Texts,
-    ) -> Result<Self, ExploreError> {
-        let from = place.unwrap_or(CoinCursor::Unconfirmed(0));
-        let mut coins = snapshot.coins(script, from, ROWS + 1).await?;
-        let has_more = coins.len() > ROWS;
-        coins.truncate(ROWS);
-        let last = coins.last().filter(|_| has_more);
-        let older = last.map(|last| match (last.status, from) {
-            (TxStatus::Confirmed { number, .. }, _) => {
-                CoinCursor::Confirmed(number, last.outpoint.vout)
-            }
-            (_, CoinCursor::Unconfirmed(seen)) => CoinCursor::Unconfirmed(seen + ROWS),
-            (_, place) => place,
-        });
-        let confirmed = u64::try_from(sums.chain.funded_count - sums.chain.spent_count);
-        let unconfirmed = snapshot.pool.sums_of(script).unspent_count.unsigned_abs();
-        let outputs = coins.iter().map(|coin| match coin.status {
-            TxStatus::Confirmed { number, .. } => (coin.outpoint, Some(number)),
-            _ => (coin.outpoint, None),
-        });
-        let outputs = Vec::from_iter(outputs);
-        let mut references = of_outputs(snapshot, &outputs).await?;
-        Ok(Self {
-            rows: coins
+    pub(crate) fn of(explorer: &Views, address: &AddressView, from: CoinCursor, t: &Texts) -> Self {
+        Self {
+            rows: address
+                .coins
                 .iter()
-                .map(|coin| {
-                    row(
-                        explorer,
-                        snapshot,
-                        coin,
-                        references.remove(&coin.outpoint),
-                        t,
-                    )
-                })
+                .map(|coin| row(explorer, coin, t))
                 .collect(),
-            count: text::grouped(confirmed.unwrap_or(0) + unconfirmed),
+            count: text::grouped(address.coin_count),
             is_first: from == CoinCursor::Unconfirmed(0),
-            older: older.map(write_place),
-        })
+            older: address.older_coins.map(write_place),
+        }
     }
 }
 
-fn row(
-    explorer: &Explorer,
-    snapshot: &Snapshot,
-    coin: &Unspent,
-    reference: Option<String>,
-    t: &Texts,
-) -> CoinRow {
-    let state = match coin.status {
-        _ if snapshot.pool.spender(&coin.outpoint).is_some() => {
-            html::badge("pending", t.being_spent)
-        }
-        TxStatus::Confirmed { number, .. } => height_with_finality(explorer, number.height(), t),
-        _ => html::badge("pending", t.unconfirmed),
-    };
+fn row(explorer: &Views, coin: &Coin, t: &Texts) -> CoinRow {
     CoinRow {
         link: output_link(coin.outpoint),
         value: html::amount(coin.value_sat),
-        state,
-        reference,
+        state: match coin.height() {
+            _ if coin.is_being_spent => html::badge("pending", t.being_spent),
+            Some(height) => height_with_finality(explorer, height, t),
+            None => html::badge("pending", t.unconfirmed),
+        },
+        spendable_height: coin
+            .spendable_height
+            .map(|height| text::grouped(height.into())),
+        reference: coin.reference.clone(),
     }
 }
 

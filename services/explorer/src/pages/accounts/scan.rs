@@ -9,17 +9,11 @@ use synod_explorer_index::text;
 use crate::pages::frame::failure::refusal_page;
 use crate::pages::frame::html::{self, Html};
 use crate::pages::frame::page::Visit;
-use crate::state::Explorer;
 use crate::texts::Texts;
-use crate::views::wallet_scan::GapLimit;
-
-/// Continues a link's query with the gap limit, if the visitor has chosen one.
-pub(crate) fn parameter(gap_limit: Option<GapLimit>) -> String {
-    gap_limit.map_or_else(String::new, |gap| format!("&gap_limit={}", gap.0))
-}
+use crate::views::Views;
 
 /// Refuses the CSV file of an incomplete scan, because a file has no place to say so.
-pub(crate) fn incomplete_page(explorer: &Explorer, visit: &Visit) -> Response {
+pub(crate) fn incomplete_page(explorer: &Views, visit: &Visit) -> Response {
     let t = &visit.language.texts().lists;
     let status = StatusCode::UNPROCESSABLE_ENTITY;
     refusal_page(explorer, visit, status, t.scan_incomplete, t.scan_no_file)

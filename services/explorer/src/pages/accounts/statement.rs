@@ -1,87 +1,68 @@
 //! `GET /statement` and `/statement.csv`: the balances, rewards and transactions of a period.
 
-use std::ops::Range;
-
 use askama::Template;
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::Response;
 use serde::Deserialize;
 use synod_api::KeyHashHex;
-use synod_explorer_index::explore::{Account, StatementEntry};
-use synod_explorer_index::snapshot::Snapshot;
+use synod_explorer_index::explore::StatementEntry;
 use synod_explorer_index::stake::Staker;
-use synod_explorer_index::store::TxNumber;
 use synod_explorer_index::text;
+use synod_primitives::{hex, sha256};
 use synod_references::spreadsheet::Marking;
 use synod_service::page::Paged;
 
 use super::scan;
-use crate::pages::frame::failure::{PageQuery, PageResult, page_or_error, refusal_page};
+use crate::pages::frame::failure::{PageQuery, page_or_error, refusal_page};
 use crate::pages::frame::html::{self, Html};
 use crate::pages::frame::page::{Page, Visit, respond};
+use crate::pages::frame::parts::name_of_kind;
 use crate::pages::frame::references::{ReferenceQuery, cell, columns};
 use crate::pages::frame::refused_filter::invalid_wallet;
-use crate::pages::frame::table::{BATCH, Columns, optional, plain, stream};
+use crate::pages::frame::table::{Columns, optional, plain, stream};
 use crate::pages::stake::{history_error_page, operation_label};
-use crate::state::Explorer;
+use crate::views::Views;
 use crate::views::filter::{Dates, ScriptId, unless_empty};
 use crate::views::paths::{ROWS, encode};
 use crate::views::stake::History;
 use crate::views::statements::{AccountStatement, OpenStatement, Subject, stake_owner};
 use crate::views::wallet_scan::GapLimit;
 
-impl OpenStatement {
-    /// Sends the entries between a row for the opening and one for the closing balance.
-    async fn download(
-        self,
-        explorer: &Explorer,
-        visit: &Visit,
-        marking: Option<Marking>,
-    ) -> PageResult {
-        if self.scan.is_some_and(|scan| !scan.is_complete) {
-            return Ok(scan::incomplete_page(explorer, visit));
-        }
-        let (Range { start, end }, totals) = (self.blocks, self.totals);
-        let balance = |kind, balance_sat| StatementEntry {
-            kind,
-            balance_sat,
-            ..StatementEntry::default()
-        };
-        let read = move |mut snapshot: Snapshot, (account, from): (Account, TxNumber)| async move {
-            let (mut rows, next) = snapshot
-                .statement_entries(&account, from..end, BATCH)
-                .await?;
-            for row in rows.iter_mut().filter(|row| !row.references.is_empty()) {
-                let text = cell(Some(&row.references.join("; ")), marking);
-                row.references = Vec::from_iter(text);
-            }
-            if from == start {
-                rows.insert(0, balance("opening", totals.opening_sat));
-            }
-            if next.is_none() {
-                rows.push(balance("closing", totals.closing_sat));
-            }
-            Ok((rows, next.map(|next| (account, next))))
-        };
-        stream(
-            explorer,
-            "statement",
-            columns(COLUMNS, marking),
-            (self.snapshot, (self.account, start)),
-            read,
-        )
-        .await
+/// Names a file after its subject and its period, such as `statement-alice-from-2026-01-01-to-2026-03-31`.
+fn file_name(explorer: &Views, subject: &Subject, dates: &Dates) -> String {
+    let whose = match subject {
+        Subject::Script(script) => script.text.clone(),
+        Subject::Staker(Staker::Owner(key) | Staker::Validator(key)) => key.to_string(),
+        Subject::Wallet(query, ..) => match explorer.names.wallet(query) {
+            Some(wallet) => wallet
+                .name
+                .replace(|it: char| !it.is_ascii_alphanumeric(), "-"),
+            // A file's name should not reveal a wallet's keys.
+            None => format!("wallet-{}", hex::encode(&sha256(query.as_bytes())[..4])),
+        },
+    };
+    let days = ["from", "to"]
+        .into_iter()
+        .zip(dates.days())
+        .filter(|(_, day)| !day.is_empty());
+    days.fold(format!("statement-{whose}"), |name, (word, day)| {
+        format!("{name}-{word}-{day}")
+    })
+}
+
+fn with_references(mut row: StatementEntry, marking: Option<Marking>) -> StatementEntry {
+    if !row.references.is_empty() {
+        row.references = Vec::from_iter(cell(Some(&row.references.join("; ")), marking));
     }
+    row
 }
 
 /// The references that a row of the page shows.
 const SHOWN_REFERENCES: usize = 3;
 
 const COLUMNS: Columns<'_, StatementEntry> = &[
-    ("time", &|row| {
-        optional((!row.txid.is_empty()).then(|| text::iso_time(row.time)))
-    }),
+    ("time", &|row| text::iso_time(row.time)),
     ("height", &|row| {
         optional((!row.txid.is_empty()).then_some(row.height))
     }),
@@ -187,7 +168,7 @@ impl StatementView<'_> {
 
 /// Serves the page or the CSV file, as the path says.
 pub(crate) async fn statement(
-    State(explorer): State<Explorer>,
+    State(explorer): State<Views>,
     visit: Visit,
     PageQuery(query): PageQuery<StatementQuery>,
     PageQuery(dates): PageQuery<Dates>,
@@ -223,7 +204,17 @@ pub(crate) async fn statement(
         match OpenStatement::new(&explorer, &subject, &dates, t).await? {
             Err(reason) => Ok(invalid_wallet(&explorer, &visit, field, &reason)),
             Ok(open) if visit.path.starts_with("/statement.csv") => {
-                open.download(&explorer, &visit, references.marking()).await
+                if open.scan.as_ref().is_some_and(|scan| !scan.is_complete) {
+                    return Ok(scan::incomplete_page(&explorer, &visit));
+                }
+                let (rows, marking) =
+                    (open.entries(&explorer, &dates).await?, references.marking());
+                let rows = rows.map(move |row| with_references(row, marking));
+                Ok(stream(
+                    &file_name(&explorer, &subject, &dates),
+                    &columns(COLUMNS, marking),
+                    rows,
+                ))
             }
             Ok(open) => {
                 let found = open.page(query.cursor, ROWS as u32).await?;
@@ -242,7 +233,7 @@ pub(crate) async fn statement(
 }
 
 fn show(
-    explorer: &Explorer,
+    explorer: &Views,
     visit: &Visit,
     subject: &Subject,
     dates: &Dates,
@@ -270,12 +261,16 @@ fn show(
         ("owner", owner.as_deref()),
         ("gap_limit", gap_limit.as_deref()),
     ];
-    let name = explorer.names.of(&id).filter(|_| kind != "wallet");
+    let name = name_of_kind(kind, &id, &explorer.names).filter(|_| kind != "wallet");
     let json = dates.link(&format!("/v1/{collection}/{id}/statement"), &[], None);
     let (whose, json) = match subject {
         Subject::Wallet(_, _, gap_limit) => (
             html::linked(
-                &format!("/wallet?q={}{}", encode(&id), scan::parameter(*gap_limit)),
+                &format!(
+                    "/wallet?q={}{}",
+                    encode(&id),
+                    GapLimit::parameter(*gap_limit)
+                ),
                 html::text(&id),
             ),
             dates.link(

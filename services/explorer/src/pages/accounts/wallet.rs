@@ -1,5 +1,7 @@
 //! `GET /wallet?q=`: the balance, transactions and addresses of a descriptor, an extended public key or a named wallet.
 
+use std::collections::HashSet;
+
 use askama::Template;
 use axum::extract::State;
 use axum::http::StatusCode;
@@ -16,10 +18,11 @@ use crate::pages::frame::parts::omitted;
 use crate::pages::frame::refused_filter::invalid_wallet;
 use crate::pages::frame::table::{coins, download, name_of, optional, plain, untrusted};
 use crate::pages::transaction::inputs_outputs::owner_with_address;
-use crate::pages::transaction::summary::{self, Progress};
-use crate::state::Explorer;
+use crate::pages::transaction::summary;
 use crate::state::wallet_names::is_demo_wallet;
+use crate::views::Views;
 use crate::views::filter::unless_empty;
+use crate::views::paging::Part;
 use crate::views::paths::{ROWS, encode};
 use crate::views::scripts::address_of;
 use crate::views::wallet_scan::{self, GapLimit};
@@ -49,6 +52,7 @@ struct HistoryRow {
     link: Html,
     change: Html,
     payment: Html,
+    date: String,
     status: Html,
 }
 
@@ -80,6 +84,7 @@ struct WalletPage {
     has_unnamed_addresses: bool,
     stake_owner: Option<String>,
     history: Vec<HistoryRow>,
+    unlisted_count: usize,
     confirmed: Html,
     immature: Option<Html>,
     immature_coins: Vec<CoinRow>,
@@ -103,7 +108,7 @@ pub(crate) fn link(name: &str) -> Html {
 
 /// Shows a wallet.
 pub(crate) async fn wallet(
-    State(explorer): State<Explorer>,
+    State(explorer): State<Views>,
     visit: Visit,
     PageQuery(asked): PageQuery<WalletQuery>,
 ) -> Response {
@@ -113,7 +118,7 @@ pub(crate) async fn wallet(
 
 /// `GET /wallet.csv?q=`.
 pub(crate) async fn table(
-    State(explorer): State<Explorer>,
+    State(explorer): State<Views>,
     visit: Visit,
     PageQuery(asked): PageQuery<WalletQuery>,
 ) -> Response {
@@ -122,7 +127,7 @@ pub(crate) async fn table(
 }
 
 async fn render(
-    explorer: &Explorer,
+    explorer: &Views,
     visit: &Visit,
     asked: &WalletQuery,
     is_table: bool,
@@ -139,16 +144,17 @@ async fn render(
         (false, _) => {}
     }
     let sums = WalletSummary::read(explorer, &mut found).await?;
-    let progress = Progress::of(explorer, &found.snapshot, t);
+    let scripts = HashSet::from_iter(found.wallet.addresses.iter().map(|it| it.script.as_bytes()));
     let history = sums
         .latest
         .iter()
         .zip(&sums.net_sat)
-        .map(|(view, sat)| HistoryRow {
-            link: html::link("tx", &view.transaction.txid().to_string()),
+        .map(|(tx, sat)| HistoryRow {
+            link: html::link("tx", &tx.view.transaction.txid().to_string()),
             change: html::change(*sat),
-            payment: summary::payment(view, explorer, t),
-            status: progress.linked_words(view),
+            payment: summary::payment_of_wallet(&tx.view, &scripts, explorer, t),
+            date: tx.view.time().map(text::utc_time).unwrap_or_default(),
+            status: summary::linked_state(tx, t),
         });
     Ok(show(
         explorer,
@@ -161,7 +167,7 @@ async fn render(
 }
 
 fn show(
-    explorer: &Explorer,
+    explorer: &Views,
     visit: &Visit,
     asked: &WalletQuery,
     wallet: &WalletScan,
@@ -169,9 +175,12 @@ fn show(
     history: Vec<HistoryRow>,
 ) -> Response {
     let (t, found) = (visit.language.texts(), &wallet.addresses);
-    let from = asked.from.min(found.len().saturating_sub(1)) / ROWS * ROWS;
-    let end = (from + ROWS).min(found.len());
-    let query = format!("{}{}", encode(&asked.q), scan::parameter(asked.gap_limit));
+    let part = Part::with(asked.from, found.len());
+    let query = format!(
+        "{}{}",
+        encode(&asked.q),
+        GapLimit::parameter(asked.gap_limit)
+    );
     let href = |from: usize| format!("/wallet?q={query}&from={from}#addresses");
     let (pending, immature) = (
         sums.unconfirmed_sat,
@@ -196,6 +205,7 @@ fn show(
         has_unnamed_addresses: found.iter().any(WalletAddress::is_past_named),
         stake_owner: explorer.names.stake_owner(&asked.q),
         history,
+        unlisted_count: sums.unlisted_count,
         confirmed: html::amount(sums.confirmed_sat),
         immature: sums.immature_sat().filter(|sat| *sat > 0).map(html::amount),
         immature_coins: immature.iter().take(ROWS).map(CoinRow::of).collect(),
@@ -205,16 +215,16 @@ fn show(
         used: text::grouped(used as u64),
         gap_limit: wallet.report.gap_limit,
         scan: scan::note(&wallet.report, t),
-        rows: found[from..end].iter().map(row).collect(),
+        rows: found[part.rows()].iter().map(row).collect(),
         statement: format!("/statement?wallet={query}"),
         csv: format!("/wallet.csv?q={query}"),
-        earlier: (from > 0).then(|| href(from - ROWS)),
-        later: (end < found.len()).then(|| href(end)),
+        earlier: part.earlier().map(href),
+        later: part.later().map(href),
     };
     respond(StatusCode::OK, &page)
 }
 
-fn write_table(explorer: &Explorer, found: &[WalletAddress]) -> Response {
+fn write_table(explorer: &Views, found: &[WalletAddress]) -> Response {
     let address = |row: &WalletAddress| optional(address_of(row.script.as_bytes()));
     download(
         "wallet",

@@ -15,14 +15,12 @@ use synod_primitives::Transaction;
 use self::diagram::Diagram;
 pub(in crate::pages) use self::epochs::{Schedule, slots};
 pub(in crate::pages) use self::leaders::rounds;
-pub(in crate::pages) use self::mining::{MAX_BARS, miners};
+pub(in crate::pages) use self::mining::miners;
 use crate::pages::frame::html::{self, Html};
-use crate::state::Explorer;
 use crate::texts::Texts;
-use crate::views::blocks::proposer_ids::{Roster, proposer_id, proposer_name};
+use crate::views::Views;
+use crate::views::blocks::proposer_ids::{Roster, proposer_id};
 
-/// The most slots or blocks that a diagram covers.
-pub(crate) const MAX_SQUARES: u32 = 120;
 /// The CSS classes of proposers. None is red, which marks missed slots.
 const COLORS: [&str; 10] = ["p0", "p1", "p2", "p3", "p4", "p5", "p6", "p7", "p8", "p9"];
 /// The class of the proposers for whom no color is left.
@@ -57,7 +55,7 @@ pub(crate) struct Proposers {
 /// A distinct color for each proposer, as far as there are enough.
 struct Palette<'r> {
     roster: &'r Roster,
-    /// For proposers that are not on the roster.
+
     names: &'r Names,
     /// The id of each block's proposer, by height.
     ids: BTreeMap<u32, String>,
@@ -77,7 +75,7 @@ impl<'r> Palette<'r> {
         let ids: BTreeMap<u32, String> = ids
             .map(|(height, id)| (height, first_of_name(id)))
             .collect();
-        let mut blocks: BTreeMap<String, u32> = roster.keys().map(|id| (id.clone(), 0)).collect();
+        let mut blocks: BTreeMap<String, u32> = roster.iter().map(|id| (id.clone(), 0)).collect();
         for id in ids.values() {
             *blocks.entry(id.clone()).or_default() += 1;
         }
@@ -97,7 +95,7 @@ impl<'r> Palette<'r> {
     fn proposer(&self, id: &str) -> Proposer {
         Proposer {
             class: self.colors.get(id).copied().unwrap_or(OTHERS),
-            name: proposer_name(id, self.roster, self.names).unwrap_or_else(|| id.to_owned()),
+            name: self.names.of_validator(id).unwrap_or_else(|| id.to_owned()),
         }
     }
 
@@ -144,7 +142,7 @@ impl<'r> Palette<'r> {
             by_height: self.by_height(),
             by_id: self
                 .roster
-                .keys()
+                .iter()
                 .map(|id| (id.clone(), self.proposer(id)))
                 .collect(),
         }
@@ -153,7 +151,7 @@ impl<'r> Palette<'r> {
 
 /// Returns the proposers or miners of blocks by height, given their coinbases. Bootstrap blocks have none.
 pub(crate) fn identify(
-    explorer: &Explorer,
+    explorer: &Views,
     coinbases: &[(u32, Transaction)],
     rules: CoinbaseRules,
     roster: &Roster,

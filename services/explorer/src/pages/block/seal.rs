@@ -1,23 +1,20 @@
 //! The seal section of a block page: who has sealed the block, and who has certified it.
 
 use askama::Template;
-use synod_explorer_index::explore::{ExploreError, TxView};
+use synod_explorer_index::explore::TxView;
 use synod_explorer_index::names::Names;
-use synod_explorer_index::snapshot::Snapshot;
-use synod_explorer_index::store::BlockRecord;
 use synod_explorer_index::text;
 use synod_primitives::hex;
 use synod_seal::{Mode, Seal, SealKey, find_seal};
 
 use crate::pages::frame::html::{self, Html};
-use crate::pages::frame::parts::{Fact, fact, mono, rich};
-use crate::state::Explorer;
+use crate::pages::frame::parts::{Fact, fact, link_by_name, mono, rich};
 use crate::texts::Texts;
-use crate::views::blocks::finalizers;
-use crate::views::blocks::proposer_ids::{fetch_roster, signer_id};
+use crate::views::blocks::finalizers::BlockFinalizers;
+use crate::views::blocks::proposer_ids::signer_id;
 
 /// Returns the facts of the seal in a block's coinbase, the proposer first; none where there is no seal.
-pub(crate) async fn facts(explorer: &Explorer, coinbase: Option<&TxView>, t: &Texts) -> Vec<Fact> {
+pub(crate) fn facts(names: &Names, coinbase: Option<&TxView>, t: &Texts) -> Vec<Fact> {
     let Some(seal) = coinbase.and_then(|view| find_seal(&view.transaction).ok()) else {
         return Vec::new();
     };
@@ -27,9 +24,9 @@ pub(crate) async fn facts(explorer: &Explorer, coinbase: Option<&TxView>, t: &Te
             mono(t.sealing_key, seal.key),
         ]
     } else if seal.mode.has_members() {
-        member_facts(&seal, &explorer.names, t)
+        member_facts(&seal, names, t)
     } else {
-        validator_facts(explorer, &seal, t).await
+        validator_facts(&seal, names, t)
     };
     facts.push(mono(t.explain.signature, hex::encode(seal.signature)));
     facts
@@ -45,16 +42,8 @@ struct SignerList {
     note: String,
 }
 
-/// Lists the validators or members whose votes made a block final; `None` while there are none.
-pub(crate) async fn finalizers(
-    explorer: &Explorer,
-    snapshot: &mut Snapshot,
-    record: &BlockRecord,
-    t: &Texts,
-) -> Result<Option<Fact>, ExploreError> {
-    let Some(found) = finalizers::find(explorer, snapshot, record).await? else {
-        return Ok(None);
-    };
+/// Lists the validators or members whose votes made a block final.
+pub(crate) fn finalizers(found: &BlockFinalizers, t: &Texts) -> Fact {
     let signers = found
         .signers
         .iter()
@@ -73,23 +62,15 @@ pub(crate) async fn finalizers(
         None => (t.explain.certified_by, t.explain.certified_text.to_owned()),
     };
     let signers = signers.collect();
-    Ok(Some(rich(label, Html::of(&SignerList { signers, note }))))
+    rich(label, Html::of(&SignerList { signers, note }))
 }
 
 /// Returns the facts of a seal under `pos` or `dpos`.
-async fn validator_facts(explorer: &Explorer, seal: &Seal, t: &Texts) -> Vec<Fact> {
-    let delegate = signer_id(seal);
-    let name = match explorer.names.of(&delegate) {
-        // Only the node knows the name that a validator has registered.
-        None => fetch_roster(explorer)
-            .await
-            .and_then(|mut roster| roster.remove(&delegate)?),
-        label => label,
-    };
+fn validator_facts(seal: &Seal, names: &Names, t: &Texts) -> Vec<Fact> {
     let mut facts = vec![
         rich(
             t.proposer,
-            html::named_link("validator", &delegate, name.as_deref()),
+            link_by_name("validator", signer_id(seal), names),
         ),
         fact(t.slot, text::grouped(seal.slot.0)),
         mono(t.sealing_key, seal.key),

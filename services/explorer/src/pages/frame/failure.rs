@@ -11,8 +11,9 @@ use synod_explorer_index::explore::ExploreError;
 use super::page::{Page, Visit, respond};
 use super::refused_filter;
 use super::unknown_filter::FilterNames;
-use crate::state::Explorer;
+use crate::site::Site;
 use crate::state::refusal::Refusal;
+use crate::views::Views;
 use crate::views::filter::{NO_DATE, REVERSED};
 use crate::views::transactions::filters::BAD_REFERENCE;
 use crate::views::wallet_scan::BAD_GAP;
@@ -26,18 +27,13 @@ struct Failure {
 }
 
 /// Renders a 404 page.
-pub(crate) fn not_found_page(
-    explorer: &Explorer,
-    visit: &Visit,
-    title: &str,
-    text: &str,
-) -> Response {
+pub(crate) fn not_found_page(explorer: &Views, visit: &Visit, title: &str, text: &str) -> Response {
     refusal_page(explorer, visit, StatusCode::NOT_FOUND, title, text)
 }
 
 /// Renders an error page with a status and a reason.
 pub(crate) fn refusal_page(
-    explorer: &Explorer,
+    explorer: &Views,
     visit: &Visit,
     status: StatusCode,
     title: &str,
@@ -54,11 +50,7 @@ pub(crate) fn refusal_page(
 }
 
 /// Explains a failure.
-pub(crate) fn error_page(
-    explorer: &Explorer,
-    visit: &Visit,
-    error: impl Into<Refusal>,
-) -> Response {
+pub(crate) fn error_page(explorer: &Views, visit: &Visit, error: impl Into<Refusal>) -> Response {
     let refusal: Refusal = error.into();
     let t = visit.language.texts();
     let (title, text) = match refusal.status {
@@ -89,14 +81,12 @@ pub(crate) fn error_page(
 /// What a page's query asks for; one that cannot be read gets an error page.
 pub(crate) struct PageQuery<T>(pub(crate) T);
 
-impl<T: DeserializeOwned> FromRequestParts<Explorer> for PageQuery<T> {
+impl<T: DeserializeOwned> FromRequestParts<Site> for PageQuery<T> {
     type Rejection = Response;
 
-    async fn from_request_parts(
-        parts: &mut Parts,
-        explorer: &Explorer,
-    ) -> Result<Self, Self::Rejection> {
-        let Ok(visit) = Visit::from_request_parts(parts, explorer).await;
+    async fn from_request_parts(parts: &mut Parts, site: &Site) -> Result<Self, Self::Rejection> {
+        let Ok(visit) = Visit::from_request_parts(parts, site).await;
+        let explorer = &site.views;
         let filters = FilterNames::of(parts);
         filters.know::<T>();
         let asked = Query::try_from_uri(&parts.uri);
@@ -116,13 +106,13 @@ impl<T: DeserializeOwned> FromRequestParts<Explorer> for PageQuery<T> {
 pub(crate) type PageResult = Result<Response, ExploreError>;
 
 /// Turns a failure into its page.
-pub(crate) fn page_or_error(explorer: &Explorer, visit: &Visit, outcome: PageResult) -> Response {
+pub(crate) fn page_or_error(explorer: &Views, visit: &Visit, outcome: PageResult) -> Response {
     outcome.unwrap_or_else(|error| error_page(explorer, visit, error))
 }
 
 /// Responds to an unknown path: with a page for browsers, otherwise with a problem document.
 pub(crate) async fn no_such_page(
-    State(explorer): State<Explorer>,
+    State(explorer): State<Views>,
     visit: Visit,
     headers: HeaderMap,
 ) -> Response {

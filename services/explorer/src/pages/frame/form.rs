@@ -67,6 +67,10 @@ impl Form {
         self.fields.get(name).map_or("", |text| text.trim())
     }
 
+    pub(crate) fn into_fields(self) -> BTreeMap<String, String> {
+        self.fields
+    }
+
     pub(crate) fn names(&self) -> impl Iterator<Item = &str> {
         self.fields.keys().map(String::as_str)
     }
@@ -158,12 +162,17 @@ pub(crate) fn parse_address(
     })
 }
 
+/// Returns whether a service has refused a value, with a code that does not say which.
+pub(crate) fn is_bad_value(problem: &Problem) -> bool {
+    matches!(problem.code.as_str(), "bad-request" | "bad-body" | "usage")
+}
+
 /// Says why a service has refused a request. Its own words are English, so other languages go by the code.
 pub(crate) fn reason(problem: &Problem, language: Language) -> String {
     let t = language.texts();
     let text: &str = match problem.code.as_str() {
         _ if language == Language::English => problem.detail.as_str(),
-        "bad-request" | "bad-body" | "usage" => t.forms.bad_value,
+        _ if is_bad_value(problem) => t.forms.bad_value,
         "bad-amount" => return html::with_unit(t.faucet_bad_amount),
         "dust" => t.forms.dust,
         "insufficient-funds" | "nothing-to-spend" => t.forms.no_funds,

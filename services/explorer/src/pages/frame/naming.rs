@@ -1,6 +1,6 @@
 //! The form that names the subject of a page.
 
-use crate::state::Explorer;
+use super::page::Visit;
 
 /// What the form of a page has.
 pub(crate) struct Naming {
@@ -16,7 +16,7 @@ pub(crate) struct Naming {
 
 impl Naming {
     pub(crate) fn new(
-        explorer: &Explorer,
+        visit: &Visit,
         kind: &'static str,
         reference: &str,
         name: Option<String>,
@@ -27,7 +27,7 @@ impl Naming {
             _ => "validator",
         };
         Self {
-            is_editable: explorer.may_edit(),
+            is_editable: visit.may_edit(),
             kind,
             reference: reference.to_owned(),
             label: name.unwrap_or_default(),

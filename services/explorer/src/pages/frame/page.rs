@@ -4,15 +4,15 @@ use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderValue, Method, StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use futures_util::FutureExt as _;
 use synod_explorer_index::clock::Clock;
 
 use super::assets;
 use super::status::Status;
 use super::unknown_filter::FilterNames;
-use crate::state::Explorer;
+use crate::site::Site;
 use crate::state::access::Role;
 use crate::texts::{Language, Texts};
+use crate::views::Views;
 
 /// What pages may load: their own files and nothing else.
 const POLICY: &str = "default-src 'self'; img-src 'self' data:; frame-ancestors 'none'; \
@@ -85,6 +85,14 @@ fn in_query<'q>(query: &'q str, name: &str) -> Option<&'q str> {
 }
 
 impl Visit {
+    pub(crate) fn is_operator(&self) -> bool {
+        self.role == Role::Operator
+    }
+
+    pub(crate) fn may_edit(&self) -> bool {
+        self.role.may_edit()
+    }
+
     fn new(parts: &mut Parts, role: Role) -> Self {
         let filters = FilterNames::of(parts);
         let headers = &parts.headers;
@@ -117,19 +125,14 @@ impl Visit {
     }
 }
 
-impl FromRequestParts<Explorer> for Visit {
+impl FromRequestParts<Site> for Visit {
     type Rejection = std::convert::Infallible;
 
-    async fn from_request_parts(
-        parts: &mut Parts,
-        explorer: &Explorer,
-    ) -> Result<Self, Self::Rejection> {
-        if explorer.follower.is_connected() {
-            explorer.clock.sync(&explorer.node).boxed().await;
-        }
-        let role = Role::new(explorer, parts);
+    async fn from_request_parts(parts: &mut Parts, site: &Site) -> Result<Self, Self::Rejection> {
+        site.views.sync_clock().await;
+        let (role, is_signed_in) = site.views.visitor(parts);
         Ok(Self {
-            is_signed_in: explorer.proven_role(&parts.headers).is_some(),
+            is_signed_in,
             ..Self::new(parts, role)
         })
     }
@@ -177,7 +180,7 @@ pub(crate) struct Page {
 
 impl Page {
     /// Makes the frame of a page with a title.
-    pub(crate) fn new(explorer: &Explorer, visit: &Visit, title: impl Into<String>) -> Self {
+    pub(crate) fn new(explorer: &Views, visit: &Visit, title: impl Into<String>) -> Self {
         let t = visit.language.texts();
         let back = crate::views::paths::encode(&visit.path);
         let (next, theme_words) = match visit.theme {
@@ -186,7 +189,7 @@ impl Page {
             Theme::Dark => (Theme::Contrast, t.theme_dark),
             Theme::Contrast => (Theme::Auto, t.theme_contrast),
         };
-        let network = explorer.follower.network();
+        let network = explorer.network();
         let status = Status::new(explorer, t);
         Self {
             t,
@@ -195,7 +198,7 @@ impl Page {
             network: network
                 .as_ref()
                 .map_or_else(String::new, |it| network_name(&it.name, &it.engine)),
-            has_faucet: explorer.faucet.is_some(),
+            has_faucet: explorer.faucet_limit().is_some(),
             has_validators: network.as_ref().is_some_and(|it| it.has_validators()),
             has_members: network.as_ref().is_some_and(|it| it.has_members()),
             query: String::new(),
@@ -214,7 +217,7 @@ impl Page {
             status,
             unknown_filter: visit.filters.notice(t),
             controls_script: assets::controls_path(),
-            has_controls: explorer.console.is_some(),
+            has_controls: explorer.has_controls(),
         }
     }
 

@@ -3,22 +3,23 @@
 use std::collections::BTreeSet;
 
 use askama::Template;
-use synod_explorer_index::explore::TxView;
+use synod_explorer_index::names::Names;
 use synod_explorer_index::store::BlockRecord;
 use synod_explorer_index::text;
 
 use super::html::{self, Html};
 use crate::pages::block::proposers::Proposer;
 use crate::pages::transaction::summary;
-use crate::state::Explorer;
 use crate::texts::Texts;
+use crate::views::Views;
+use crate::views::transactions::ListedTx;
 
 /// The weight that a block may have, and that of one with its coinbase alone.
 const MAX_WEIGHT: f64 = 4_000_000.0;
 const LEAST_WEIGHT: f64 = 700.0;
 
 /// A badge with the finality of a block of the active chain; with its confirmations unless it is final.
-pub(crate) fn depth(explorer: &Explorer, height: u32, tip: u32, t: &Texts) -> Html {
+pub(crate) fn depth(explorer: &Views, height: u32, tip: u32, t: &Texts) -> Html {
     let confirmations = text::grouped(u64::from(tip.saturating_sub(height)) + 1);
     match is_final(explorer, height) {
         None => html::badge("quiet", &format!("{}: {confirmations}", t.confirmations)),
@@ -28,8 +29,8 @@ pub(crate) fn depth(explorer: &Explorer, height: u32, tip: u32, t: &Texts) -> Ht
 }
 
 /// Returns whether the block of the active chain at a height is final; `None` under an engine without finality.
-pub(crate) fn is_final(explorer: &Explorer, height: u32) -> Option<bool> {
-    explorer.follower.final_height().map(|last| height <= last)
+pub(crate) fn is_final(explorer: &Views, height: u32) -> Option<bool> {
+    explorer.final_height().map(|last| height <= last)
 }
 
 #[derive(Template)]
@@ -44,12 +45,26 @@ struct HeightWithFinality<'a> {
 }
 
 /// A link to the block at a height, and whether it is final.
-pub(crate) fn height_with_finality(explorer: &Explorer, height: u32, t: &Texts) -> Html {
+pub(crate) fn height_with_finality(explorer: &Views, height: u32, t: &Texts) -> Html {
     Html::of(&HeightWithFinality {
         link: html::height_link(height),
         is_final: is_final(explorer, height),
         t,
     })
+}
+
+/// Names the subject of a page of a `kind`, such as `address`, `owner` or `validator`.
+pub(crate) fn name_of_kind(kind: &str, id: &str, names: &Names) -> Option<String> {
+    match kind {
+        "validator" => names.of_validator(id),
+        _ => names.of(id),
+    }
+}
+
+/// A link to such a page, by the subject's name if it has one.
+pub(crate) fn link_by_name(kind: &str, id: impl std::fmt::Display, names: &Names) -> Html {
+    let id = id.to_string();
+    html::named_link(kind, &id, name_of_kind(kind, &id, names).as_deref())
 }
 
 /// A row in a list of transactions: what the sentence on its page says, in columns.
@@ -64,12 +79,12 @@ pub(crate) struct TxRow {
 impl TxRow {
     /// Makes rows whose last column says what `status` makes of each transaction.
     pub(crate) fn list(
-        views: &[TxView],
-        explorer: &Explorer,
+        txs: &[ListedTx],
+        explorer: &Views,
         t: &Texts,
-        status: impl Fn(&TxView) -> Html,
+        status: impl Fn(&ListedTx) -> Html,
     ) -> Vec<Self> {
-        let row = |view: &TxView| {
+        let row = |tx @ ListedTx { view, .. }: &ListedTx| {
             let lacks_fee = view.transaction.is_coinbase() || !view.has_known_fee();
             let if_known = |text: String| match lacks_fee {
                 true => "–".to_owned(),
@@ -80,10 +95,10 @@ impl TxRow {
                 payment: summary::payment(view, explorer, t),
                 fee: if_known(html::sats(view.fee_sat)),
                 rate: if_known(text::rate(view.fee_rate())),
-                status: status(view),
+                status: status(tx),
             }
         };
-        views.iter().map(row).collect()
+        txs.iter().map(row).collect()
     }
 }
 
@@ -102,7 +117,7 @@ pub(crate) struct Tile {
 }
 
 impl Tile {
-    pub(crate) fn of(explorer: &Explorer, record: &BlockRecord, t: &Texts) -> Self {
+    pub(crate) fn of(explorer: &Views, record: &BlockRecord, t: &Texts) -> Self {
         let now = explorer.clock.now();
         let rate = record.rates.unwrap_or_default().median();
         Self {
@@ -256,4 +271,15 @@ pub(crate) fn omitted(count: usize, t: &Texts) -> Html {
         words: t.lists.omitted,
         count,
     })
+}
+
+/// A time span in the unit that suits it, with at most one decimal.
+pub(crate) fn duration(seconds: f64) -> String {
+    let (value, unit) = match seconds {
+        ..1200.0 => (seconds, "s"),
+        ..7200.0 => (seconds / 60.0, "min"),
+        ..172_800.0 => (seconds / 3600.0, "h"),
+        _ => (seconds / 86_400.0, "d"),
+    };
+    format!("{} {unit}", format!("{value:.1}").trim_end_matches(".0"))
 }

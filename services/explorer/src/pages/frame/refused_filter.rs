@@ -8,8 +8,8 @@ use synod_service::parse_period;
 
 use super::form::{FieldError, Form, parse_address};
 use super::page::{Page, Visit, respond};
-use crate::state::Explorer;
 use crate::texts::Texts;
+use crate::views::Views;
 use crate::views::filter::{NO_DATE, REVERSED, ScriptId};
 use crate::views::secrets::has_only_public_keys;
 use crate::views::transactions::filters::BAD_REFERENCE;
@@ -47,7 +47,7 @@ impl<'a> RefusedFilter<'a> {
 }
 
 /// Returns `None` unless a typed field has caused `error`, the parser's message.
-pub(super) fn page(explorer: &Explorer, visit: &Visit, uri: &Uri, error: &str) -> Option<Response> {
+pub(super) fn page(explorer: &Views, visit: &Visit, uri: &Uri, error: &str) -> Option<Response> {
     let t = visit.language.texts();
     let form = Form::parse(uri.query()?.as_bytes());
     let mut shown = labels(t);
@@ -68,7 +68,7 @@ pub(super) fn page(explorer: &Explorer, visit: &Visit, uri: &Uri, error: &str) -
 ///
 /// Security: a text that cannot be read may be a secret that is not recognized. So it is kept only if its keys are public.
 pub(crate) fn invalid_wallet(
-    explorer: &Explorer,
+    explorer: &Views,
     visit: &Visit,
     field: &'static str,
     reason: &str,

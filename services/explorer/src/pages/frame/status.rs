@@ -1,8 +1,8 @@
 //! The consensus engine and its health, which every page shows.
 
 use super::html::{self, Html};
-use crate::state::Explorer;
 use crate::texts::Texts;
+use crate::views::Views;
 use crate::views::network::condition::Condition;
 
 /// The badge in the header, and the banner below it.
@@ -18,7 +18,7 @@ pub(crate) struct Status {
 }
 
 impl Status {
-    pub(crate) fn new(explorer: &Explorer, t: &Texts) -> Self {
+    pub(crate) fn new(explorer: &Views, t: &Texts) -> Self {
         let condition = Condition::of(explorer, t);
         let add_side = |before, (nodes, state): &(String, String)| {
             let values = [

@@ -1,38 +1,28 @@
-//! CSV downloads. A list declares its [`Columns`]; one that grows with the chain is read in batches by [`stream`].
+//! CSV downloads. A list declares its [`Columns`], new ones last; one that grows with the chain is sent by [`stream`].
 //!
 //! Security: a spreadsheet evaluates a cell that begins with a sign such as `=`, so other people's text goes through [`untrusted`].
 
 use std::fmt::Display;
-use std::io;
 
 use axum::body::Body;
 use axum::http::header;
 use axum::response::{IntoResponse, Response};
 use csv::{Terminator, WriterBuilder};
-use futures_util::StreamExt as _;
-use futures_util::stream::{iter, try_unfold};
-use synod_explorer_index::explore::ExploreError;
-use synod_explorer_index::offload;
-use synod_explorer_index::snapshot::{Snapshot, Snapshots};
-use synod_explorer_index::store::Tip;
+use futures_util::stream::iter;
+use futures_util::{StreamExt as _, TryStreamExt as _};
 use synod_explorer_index::text;
 use synod_references::spreadsheet::Marking;
-use tokio::sync::Semaphore;
-use tokio_util::task::AbortOnDropHandle;
 
-use super::failure::PageResult;
-use crate::state::Explorer;
+use crate::views::Views;
+use crate::views::paging::Batches;
 
-/// The rows of a download that are in memory at once.
-pub(crate) const BATCH: u32 = 1000;
-/// The database connections that downloads use after their first batch; further batches wait.
-static READERS: Semaphore = Semaphore::const_new(2);
 const IN_MEMORY: &str = "writing to memory does not fail";
 
 /// The name and the cell of each column. Untrusted cells are made by [`untrusted`].
-pub(crate) type Columns<'c, R> = &'c [(&'static str, &'c (dyn Fn(&R) -> String + Sync))];
+pub(crate) type Columns<'c, R> = &'c [Column<'c, R>];
+pub(crate) type Column<'c, R> = (&'static str, &'c (dyn Fn(&R) -> String + Sync));
 
-fn encode<R>(rows: &[R], columns: Columns<'_, R>, has_header: bool) -> Vec<u8> {
+fn encode<R>(rows: &[R], columns: &[Column<'_, R>], has_header: bool) -> Vec<u8> {
     let mut writer = WriterBuilder::new()
         .terminator(Terminator::CRLF)
         // Quotes cells with a semicolon, at which some spreadsheets would begin a new cell.
@@ -62,72 +52,27 @@ fn attachment(name: &str, body: Body) -> Response {
 }
 
 /// Sends a list that is in memory already.
-pub(crate) fn download<R>(name: &str, rows: &[R], columns: Columns<'_, R>) -> Response {
+pub(crate) fn download<R>(name: &str, rows: &[R], columns: &[Column<'_, R>]) -> Response {
     attachment(name, encode(rows, columns, true).into())
 }
 
-/// Sends a list of any length. `read` returns the rows at a cursor, and the next cursor unless they are the last.
-///
-/// Each batch has its own snapshot, so a slow client holds no database transaction. If the tip of the first one leaves the
-/// chain, the response is aborted: the file would mix two branches.
-pub(crate) async fn stream<R, C, F>(
-    explorer: &Explorer,
+/// Sends a list of any length. The response is aborted if a batch fails.
+pub(crate) fn stream<R: 'static>(
     name: &str,
-    columns: Columns<'static, R>,
-    (snapshot, start): (Snapshot, C),
-    read: impl Fn(Snapshot, C) -> F + Send + Sync + 'static,
-) -> PageResult
-where
-    R: 'static,
-    C: Send + 'static,
-    F: Future<Output = Result<(Vec<R>, Option<C>), ExploreError>> + Send + 'static,
-{
-    let tip = snapshot.tip;
-    let (rows, next) = read(snapshot, start).await?;
-    if next.is_none() {
-        return Ok(download(name, &rows, columns));
-    }
-    let rest = try_unfold(
-        (explorer.snapshots.clone(), read, next),
-        move |(snapshots, read, cursor)| async move {
-            let Some(cursor) = cursor else {
-                return io::Result::Ok(None);
-            };
-            // Correctness: a task ends its read even if the body is no longer polled, because the client has stalled.
-            let batch = tokio::spawn(offload::scope(async move {
-                let _permit = READERS.acquire().await;
-                let snapshot = snapshot_with(&snapshots, tip).await?;
-                let (rows, next) = read(snapshot, cursor).await.map_err(abort)?;
-                io::Result::Ok(Some((
-                    encode(&rows, columns, false),
-                    (snapshots, read, next),
-                )))
-            }));
-            AbortOnDropHandle::new(batch).await.map_err(abort)?
-        },
-    );
+    columns: &[Column<'static, R>],
+    rows: Batches<R>,
+) -> Response {
+    let first = encode(&rows.first, columns, true);
+    let Some(rest) = rows.rest else {
+        return attachment(name, first.into());
+    };
+    let columns = columns.to_vec();
+    let rest = rest.map_ok(move |rows| encode(&rows, &columns, false));
     // The compression layer polls a body again after its end.
-    let body = iter([Ok(encode(&rows, columns, true))]).chain(rest).fuse();
-    Ok(attachment(name, Body::from_stream(body)))
-}
-
-async fn snapshot_with(snapshots: &Snapshots, tip: Tip) -> io::Result<Snapshot> {
-    let mut snapshot = snapshots.take().await.map_err(abort)?;
-    snapshot.reader.take_turn().await.map_err(abort)?;
-    match snapshot.reader.block_at(tip.height).await.map_err(abort)? {
-        Some(block) if block.hash == tip.hash => Ok(snapshot),
-        _ => Err(abort("the chain was reorganized")),
-    }
-}
-
-fn abort(cause: impl Display) -> io::Error {
-    tracing::warn!(%cause, "aborting a CSV download");
-    io::Error::other(cause.to_string())
-}
-
-/// Returns the last row of a full batch, after which there may be more.
-pub(crate) fn last_of_full<R>(rows: &[R]) -> Option<&R> {
-    rows.get(BATCH as usize - 1)
+    attachment(
+        name,
+        Body::from_stream(iter([Ok(first)]).chain(rest).fuse()),
+    )
 }
 
 /// A value, or an empty cell.
@@ -141,8 +86,13 @@ pub(crate) fn variant(value: impl std::fmt::Debug) -> String {
 }
 
 /// The name that a key or address has in this explorer.
-pub(crate) fn name_of(explorer: &Explorer, id: impl Display) -> String {
+pub(crate) fn name_of(explorer: &Views, id: impl Display) -> String {
     untrusted(&explorer.names.of(&id.to_string()).unwrap_or_default())
+}
+
+/// A name, or an empty cell.
+pub(crate) fn name(name: Option<impl AsRef<str>>) -> String {
+    optional(name.map(|name| untrusted(name.as_ref())))
 }
 
 /// A number, a date or a hash.

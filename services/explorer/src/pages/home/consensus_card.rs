@@ -1,21 +1,18 @@
 //! The card of the home page that shows the engine's current step and the latest proposers.
 
 use askama::Template;
-use synod_api::node::{MemberStatus, VotingRound};
-use synod_explorer_index::explore::ExploreError;
-use synod_explorer_index::snapshot::Snapshot;
 use synod_explorer_index::store::BlockRecord;
 use synod_explorer_index::text;
-use tokio::time::timeout;
 
-use crate::pages::block::proposers::{self, MAX_BARS, MAX_SQUARES, Proposers};
+use crate::pages::block::proposers::{self, Proposers};
 use crate::pages::frame::html::Html;
 use crate::pages::frame::page::Page;
 use crate::pages::frame::parts::{Fact, fact, rich};
 use crate::pages::{members, stake};
-use crate::state::Explorer;
-use crate::state::consensus_health::NODE_TIMEOUT;
+use crate::views::Views;
 use crate::views::blocks::proposer_ids::Roster;
+use crate::views::consensus::ConsensusView;
+use crate::views::members::roster;
 
 pub(crate) struct ConsensusCard {
     /// The page with the details, and its title.
@@ -28,51 +25,28 @@ pub(crate) struct ConsensusCard {
     pub(crate) votes: Html,
 }
 
+/// The most blocks in the diagram of miners.
+const MAX_BARS: usize = 36;
+
 impl ConsensusCard {
-    /// `recent` has the last blocks with their parents, the oldest first, without premined ones.
-    pub(crate) async fn of(
-        explorer: &Explorer,
-        snapshot: &mut Snapshot,
-        page: &Page,
-        recent: &[(&BlockRecord, &BlockRecord)],
-    ) -> Result<Self, ExploreError> {
+    pub(crate) fn of(explorer: &Views, view: &ConsensusView, page: &Page) -> Self {
         let (t, names) = (page.t, &explorer.names);
         let mut votes = Html::default();
-        let rules = snapshot.reader.coinbase_rules().await?;
         let (href, title, step) = if page.has_validators {
-            let seals = snapshot.seals(MAX_SQUARES).await?;
-            let turns = snapshot.reader.recent_turns(MAX_SQUARES).await?;
-            let step = timeout(NODE_TIMEOUT, stake::step(explorer, &seals, &turns, t)).await;
-            ("/validators", t.validators, step.ok().and_then(Result::ok))
+            ("/validators", t.validators, stake::step(explorer, view, t))
         } else if page.has_members {
-            let seals = snapshot.seals(MAX_SQUARES).await?;
-            let status = timeout(NODE_TIMEOUT, explorer.node.members()).await;
-            let status = status
-                .ok()
-                .and_then(Result::ok)
-                .map(|status| explorer.monitor.with_faults(status));
-            let round = latest_round(explorer, status.as_ref()).await;
-            let step = status.map(|status| {
-                let proposers = proposers::rounds(
-                    &seals,
-                    &crate::views::members::roster(&status, names),
-                    names,
-                    t,
-                );
-                if let Some(round) = &round {
-                    votes = crate::pages::members::votes::draw(round, &status, &proposers, t);
+            let step = view.members.as_ref().map(|status| {
+                let proposers = proposers::rounds(&view.seals, &roster(status), names, t);
+                if let Some(round) = &view.round {
+                    votes = members::votes::draw(round, status, &proposers, t);
                 }
-                (members::step(&status, names, t), proposers)
+                (members::step(status, names, t), proposers)
             });
             ("/members", t.members, step)
         } else {
-            let coinbases = snapshot.coinbases(MAX_SQUARES).await?;
-            let blocks = snapshot
-                .reader
-                .blocks_down_from(snapshot.tip.height, MAX_BARS)
-                .await?;
-            let proposers = proposers::miners(&blocks, &coinbases, rules, names, t);
-            let mut facts = mining(explorer, recent, page);
+            let blocks = &view.blocks[..view.blocks.len().min(MAX_BARS)];
+            let proposers = proposers::miners(blocks, &view.coinbases, view.rules, names, t);
+            let mut facts = mining(explorer, &view.paced_blocks(), page);
             facts.extend(
                 blocks
                     .first()
@@ -83,28 +57,21 @@ impl ConsensusCard {
         let (facts, mut proposers) = step.unwrap_or_default();
         if proposers.by_height.is_empty() {
             // The index knows the proposers even if the node does not respond.
-            let coinbases = snapshot.coinbases(MAX_SQUARES).await?;
-            proposers.by_height = proposers::identify(explorer, &coinbases, rules, &Roster::new());
+            proposers.by_height =
+                proposers::identify(explorer, &view.coinbases, view.rules, &Roster::new());
         }
-        Ok(Self {
+        Self {
             href,
             title,
             facts,
             proposers,
             votes,
-        })
+        }
     }
 }
 
-/// Only Byzantine protocols have voting rounds.
-async fn latest_round(explorer: &Explorer, status: Option<&MemberStatus>) -> Option<VotingRound> {
-    status.filter(|it| it.tolerates_lies)?;
-    let votes = timeout(NODE_TIMEOUT, explorer.node.member_votes()).await;
-    votes.ok()?.ok()?.latest
-}
-
 /// Without retargeting, blocks are mined on demand, and their work says nothing about the miners.
-fn mining(explorer: &Explorer, recent: &[(&BlockRecord, &BlockRecord)], page: &Page) -> Vec<Fact> {
+fn mining(explorer: &Views, recent: &[(&BlockRecord, &BlockRecord)], page: &Page) -> Vec<Fact> {
     let (Some(retarget), Some((_, first)), Some((tip, _))) =
         (explorer.retarget(), recent.first(), recent.last())
     else {

@@ -11,12 +11,12 @@ use crate::pages::frame::failure::{PageQuery, PageResult, page_or_error};
 use crate::pages::frame::html::{self, Html};
 use crate::pages::frame::page::{Page, Visit, respond};
 use crate::pages::frame::references::{ReferenceQuery, cell, columns};
-use crate::pages::frame::table::{BATCH, Columns, optional, plain, stream, untrusted};
-use crate::state::Explorer;
+use crate::pages::frame::table::{Columns, optional, plain, stream, untrusted};
+use crate::views::Views;
 use crate::views::filter::Dates;
 use crate::views::paths::ROWS;
 use crate::views::transactions::filters::{Filters, ReferenceFilter};
-use crate::views::transactions::payments::{OutputPayment, Position, read};
+use crate::views::transactions::payments::{self, OutputPayment, Position};
 
 const COLUMNS: Columns<'_, OutputPayment> = &[
     ("time", &|row| text::iso_time(row.time)),
@@ -36,7 +36,7 @@ const COLUMNS: Columns<'_, OutputPayment> = &[
 
 /// `GET /payments.csv`.
 pub(crate) async fn table(
-    State(explorer): State<Explorer>,
+    State(explorer): State<Views>,
     visit: Visit,
     PageQuery(filters): PageQuery<Filters>,
     PageQuery(reference): PageQuery<ReferenceFilter>,
@@ -44,31 +44,17 @@ pub(crate) async fn table(
     PageQuery(query): PageQuery<ReferenceQuery>,
 ) -> Response {
     let marking = query.marking();
-    let (filter, names) = (
+    let mark = move |row: OutputPayment| OutputPayment {
+        reference: cell(row.reference.as_deref(), marking),
+        ..row
+    };
+    let rows = payments::all(
+        &explorer,
         reference.restrict(filters.resolve(&dates, &explorer)),
-        explorer.names.clone(),
-    );
-    let batch = move |snapshot, start| {
-        let (filter, names) = (filter.clone(), names.clone());
-        async move {
-            let (mut rows, next) = read(snapshot, &filter, &names, start, BATCH as usize).await?;
-            for row in &mut rows {
-                row.reference = cell(row.reference.as_deref(), marking);
-            }
-            Ok((rows, next))
-        }
-    };
-    let outcome = async {
-        stream(
-            &explorer,
-            "payments",
-            columns(COLUMNS, marking),
-            (explorer.snapshot().await?, Position::NEWEST),
-            batch,
-        )
-        .await
-    };
-    page_or_error(&explorer, &visit, outcome.await)
+    )
+    .await;
+    let outcome = rows.map(|rows| stream("payments", &columns(COLUMNS, marking), rows.map(mark)));
+    page_or_error(&explorer, &visit, outcome)
 }
 
 /// Where the page begins.
@@ -84,6 +70,7 @@ struct PaymentsPage {
     form: Html,
     rows: Vec<OutputPayment>,
     csv: String,
+    rewards: Option<String>,
     newest: Option<String>,
     older: Option<String>,
 }
@@ -99,7 +86,7 @@ impl PaymentsPage {
 
 /// `GET /payments`.
 pub(crate) async fn show(
-    State(explorer): State<Explorer>,
+    State(explorer): State<Views>,
     visit: Visit,
     PageQuery(filters): PageQuery<Filters>,
     PageQuery(reference): PageQuery<ReferenceFilter>,
@@ -112,18 +99,9 @@ pub(crate) async fn show(
     );
     let link = |path, cursor: Option<Position>| reference.link(filters.link(&dates, path, cursor));
     let outcome = async {
-        let (snapshot, filter) = (
-            explorer.snapshot().await?,
-            reference.restrict(filters.resolve(&dates, &explorer)),
-        );
-        let (rows, next) = read(
-            snapshot,
-            &filter,
-            &explorer.names,
-            cursor.unwrap_or(Position::NEWEST),
-            ROWS,
-        )
-        .await?;
+        let filter = reference.restrict(filters.resolve(&dates, &explorer));
+        let (rows, next) =
+            payments::page(&explorer, &filter, cursor.unwrap_or(Position::NEWEST), ROWS).await?;
         let page = PaymentsPage {
             page: Page::new(&explorer, &visit, t.lists.by_output)
                 .in_section("transactions")
@@ -131,6 +109,9 @@ pub(crate) async fn show(
             form: filters.form(&dates, "/payments", Some(reference.text()), &explorer, t),
             rows,
             csv: link("/payments.csv", None),
+            rewards: filters
+                .rewards_link(&dates, "/payments")
+                .filter(|_| reference.text().is_empty()),
             newest: cursor.map(|_| link("/payments", None)),
             older: next.map(|_| link("/payments", next)),
         };

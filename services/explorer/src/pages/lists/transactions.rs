@@ -5,22 +5,21 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::Response;
 use serde::Deserialize;
-use synod_explorer_index::explore::{TxFilter, TxKind, TxView};
-use synod_explorer_index::snapshot::Snapshot;
-use synod_explorer_index::text;
+use synod_explorer_index::explore::{TxFilter, TxKind};
 
 use crate::pages::frame::failure::{PageQuery, PageResult, page_or_error};
 use crate::pages::frame::html::{self, Html};
 use crate::pages::frame::page::{Page, Visit, respond};
-use crate::pages::frame::table::{BATCH, Columns, optional, plain, stream};
-use crate::pages::transaction::summary::{self, Progress};
-use crate::state::Explorer;
+use crate::pages::frame::table::stream;
+use crate::pages::transaction::columns;
+use crate::pages::transaction::summary;
 use crate::texts::Texts;
+use crate::views::Views;
 use crate::views::filter::{Dates, UncheckedDates};
-use crate::views::paths::ROWS;
+use crate::views::transactions::ListedTx;
 use crate::views::transactions::filters::Filters;
+use crate::views::transactions::lists::{self, TransactionList};
 use crate::views::transactions::timestamp_hash;
-use crate::views::transactions::{Counterparty, TransactionSummary};
 
 impl Filters {
     pub(crate) fn form(
@@ -28,7 +27,7 @@ impl Filters {
         dates: &Dates,
         path: &str,
         reference: Option<&str>,
-        explorer: &Explorer,
+        explorer: &Views,
         t: &Texts,
     ) -> Html {
         Html::of(&FilterForm {
@@ -93,13 +92,14 @@ struct TransactionsPage {
     unconfirmed_count: usize,
     rows: Vec<Row>,
     csv: String,
+    rewards: Option<String>,
     newest: Option<String>,
     older: Option<String>,
 }
 
 /// Lists transactions.
 pub(crate) async fn list(
-    State(explorer): State<Explorer>,
+    State(explorer): State<Views>,
     visit: Visit,
     PageQuery(filters): PageQuery<Filters>,
     PageQuery(dates): PageQuery<UncheckedDates>,
@@ -112,40 +112,39 @@ pub(crate) async fn list(
 
 /// `GET /transactions.csv`.
 pub(crate) async fn table(
-    State(explorer): State<Explorer>,
+    State(explorer): State<Views>,
     visit: Visit,
     PageQuery(filters): PageQuery<Filters>,
     PageQuery(dates): PageQuery<UncheckedDates>,
 ) -> Response {
     let dates = dates.allow_reversed();
-    let outcome = write_table(&explorer, filters.resolve(&dates, &explorer)).await;
+    let rows = lists::all(&explorer, filters.resolve(&dates, &explorer)).await;
+    let outcome = rows.map(|rows| stream("transactions", &columns::of_list(), rows));
     page_or_error(&explorer, &visit, outcome)
 }
 
 async fn show(
-    explorer: &Explorer,
+    explorer: &Views,
     visit: &Visit,
     filters: &Filters,
     dates: &Dates,
     cursor: Option<u64>,
 ) -> PageResult {
     let (t, now) = (visit.language.texts(), explorer.clock.now());
-    let mut snapshot = explorer.snapshot().await?;
     let filter = filters.resolve(dates, explorer);
-    let found = snapshot.list_txs(&filter, cursor, ROWS).await?;
-    let progress = Progress::of(explorer, &snapshot, t);
-    let row = |view: &TxView| Row {
+    let found = TransactionList::load(explorer, &filter, cursor).await?;
+    let row = |tx @ ListedTx { view, .. }: &ListedTx| Row {
         link: html::link("tx", &view.transaction.txid().to_string()),
         kind: summary::coinbase_label(view, t)
             .or_else(|| timestamp_hash(view).map(|_| t.explain.timestamp))
             .unwrap_or_else(|| kind_label(TxKind::of(view, filter.has_stake), t)),
-        sender: summary::sender(view, &explorer.names, t),
+        sender: summary::sender(view, explorer, t),
         payment: summary::payment_without_payer(view, explorer, t),
         when: view
             .time()
             .map(|time| html::age(time, now, t))
             .unwrap_or_default(),
-        status: progress.linked_words(view),
+        status: summary::linked_state(tx, t),
     };
     let link = |path, cursor: Option<u64>| filters.link(dates, path, cursor);
     let page = TransactionsPage {
@@ -155,9 +154,10 @@ async fn show(
         form: filters.form(dates, "/transactions", None, explorer, t),
         payments: link("/payments", None),
         is_unconfirmed: filter.is_unconfirmed,
-        unconfirmed_count: snapshot.pool.len(),
-        rows: found.views.iter().map(row).collect(),
+        unconfirmed_count: found.unconfirmed_count,
+        rows: found.rows.iter().map(row).collect(),
         csv: link("/transactions.csv", None),
+        rewards: filters.rewards_link(dates, "/transactions"),
         newest: cursor.map(|_| link("/transactions", None)),
         older: found
             .next_cursor
@@ -190,69 +190,4 @@ fn kind_label(kind: TxKind, t: &Texts) -> &'static str {
         TxKind::Record => t.lists.record,
         TxKind::Payment => t.payment,
     }
-}
-
-fn largest(parties: &[Counterparty]) -> String {
-    optional(parties.first().and_then(|party| party.address.as_ref()))
-}
-
-/// Formats `address:satoshis` for each party, with the script in hex for one without an address.
-fn amounts(parties: &[Counterparty]) -> String {
-    let pair = |party: &Counterparty| {
-        format!(
-            "{}:{}",
-            party.address.as_ref().unwrap_or(&party.script),
-            party.amount_sat
-        )
-    };
-    parties.iter().map(pair).collect::<Vec<_>>().join(" ")
-}
-
-const COLUMNS: Columns<'_, TransactionSummary> = &[
-    ("txid", &|row| plain(&row.txid)),
-    ("kind", &|row| plain(row.kind.name())),
-    ("time", &|row| optional(row.time.map(text::iso_time))),
-    ("height", &|row| {
-        optional(row.block.as_ref().map(|block| block.height))
-    }),
-    ("largest_sender", &|row| largest(&row.senders)),
-    ("largest_recipient", &|row| largest(&row.recipients)),
-    ("recipients_sat", &|row| {
-        plain(
-            row.recipients
-                .iter()
-                .map(|party| party.amount_sat)
-                .sum::<i64>(),
-        )
-    }),
-    ("fee_sat", &|row| optional(row.fee_sat)),
-    ("recipients", &|row| amounts(&row.recipients)),
-];
-
-async fn write_table(explorer: &Explorer, filter: TxFilter) -> PageResult {
-    let shared = explorer.clone();
-    let read = move |mut snapshot: Snapshot, cursor| {
-        let (explorer, filter) = (shared.clone(), filter.clone());
-        async move {
-            let found = snapshot
-                .list_txs(&filter, Some(cursor), BATCH as usize)
-                .await?;
-            let rows = TransactionSummary::with_proposers_of(
-                Vec::new(),
-                &explorer,
-                &mut snapshot,
-                &found.views,
-            )
-            .await?;
-            Ok((rows, found.next_cursor))
-        }
-    };
-    stream(
-        explorer,
-        "transactions",
-        COLUMNS,
-        (explorer.snapshot().await?, u64::MAX),
-        read,
-    )
-    .await
 }

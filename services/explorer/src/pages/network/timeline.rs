@@ -5,9 +5,9 @@ use synod_api::control::NodeState;
 use synod_explorer_index::text;
 
 use crate::pages::frame::html::{self, Html};
-use crate::state::Explorer;
-use crate::state::monitor::Event;
+use crate::state::monitor::{Entry, Event};
 use crate::texts::Texts;
+use crate::views::Views;
 use crate::views::network::progress::ProgressLabel;
 
 pub(super) struct TimelineRow {
@@ -17,14 +17,13 @@ pub(super) struct TimelineRow {
     pub(super) detail: Html,
 }
 
-pub(super) fn rows(explorer: &Explorer, t: &Texts) -> Vec<TimelineRow> {
+pub(super) fn rows(entries: &[Entry], explorer: &Views, t: &Texts) -> Vec<TimelineRow> {
     let now = explorer.clock.now();
     let has_ballots = explorer
-        .follower
         .network()
         .is_some_and(|network| network.engine == "paxos");
     let mut rows = Vec::new();
-    for entry in explorer.monitor.entries() {
+    for entry in entries {
         let (class, title, pattern) = wording(&entry.event, has_ballots, t);
         rows.push(TimelineRow {
             when: html::age(entry.time, now, t),

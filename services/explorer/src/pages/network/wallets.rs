@@ -1,33 +1,17 @@
 //! The demo wallets and those of `--wallet`: their balances and stake, and their payments on the way from the mempool to finality.
 
-use std::cmp::Reverse;
-use std::time::Duration;
-
-use futures_util::future::join_all;
-use synod_api::node::ValidatorsQuery;
-use synod_api::wallet::{
-    BalanceBody, FullWalletPayment, PaymentDirection, WalletPayment, WalletPaymentState,
-    WalletStake, WalletStakeOutput,
-};
-use synod_api::{AmountSat, ClientError, HashHex, WalletClient};
-use synod_explorer_index::pool::PoolView;
-use synod_primitives::Txid;
-use tokio::time::timeout;
+use synod_api::AmountSat;
+use synod_api::wallet::{PaymentDirection, WalletPaymentState, WalletStake, WalletStakeOutput};
 
 use crate::pages::frame::html::{self, Html};
 use crate::pages::frame::page::Page;
-use crate::pages::stake::operation;
-use crate::state::Explorer;
-use crate::state::console::Console;
+use crate::pages::frame::parts::link_by_name;
 use crate::state::wallet_names::{DEMO_WALLETS, is_demo_wallet};
+use crate::views::Views;
+use crate::views::network::wallets::{LatestPayment, Report, Wallets};
 
-const MAX_PAYMENTS: usize = 5;
-/// The payments that are read of each wallet; replaced ones are among them.
-const READ_PAYMENTS: &str = "30";
 /// The confirmations that stand in for finality under proof of work.
 const SETTLED: u32 = 6;
-/// How long the page waits for the wallet service.
-const WALLET_TIMEOUT: Duration = Duration::from_secs(5);
 
 #[derive(Default)]
 pub(super) struct ShownWallets {
@@ -75,15 +59,6 @@ pub(super) struct Payment {
     pub(super) bumped_by: Option<String>,
 }
 
-/// What the wallet service reports of one wallet.
-struct Report {
-    name: String,
-    balance: BalanceBody,
-    payments: Vec<FullWalletPayment>,
-    stake: Vec<WalletStakeOutput>,
-    rewards: Option<Html>,
-}
-
 fn coins(amount: AmountSat) -> Html {
     html::amount(amount.to_sat().cast_signed())
 }
@@ -95,175 +70,63 @@ fn rewards_link(report: &WalletStake, page: &Page) -> Option<Html> {
     Some(html::linked(&format!("/owner/{owner}"), words))
 }
 
-/// Returns whether a transaction creates or spends stake; `None` if the index does not have it.
-async fn moves_stake(explorer: &Explorer, txid: HashHex) -> Option<bool> {
-    let mut snapshot = explorer.snapshots.take().await.ok()?;
-    let view = snapshot
-        .tx(Txid::from_bytes(txid.to_internal()))
-        .await
-        .ok()??;
-    let mut outputs = view
-        .prevouts
-        .iter()
-        .flatten()
-        .chain(view.transaction.outputs());
-    Some(outputs.any(|output| operation::program(output).is_some()))
-}
-
-impl Report {
-    async fn read(
-        wallets: &WalletClient,
-        wallet: &str,
-        has_node: bool,
-        page: &Page,
-    ) -> Result<Self, ClientError> {
-        use WalletPaymentState::{Confirmed, Pending, Unsent};
-        let balance = wallets.balance(wallet).await?;
-        let mut payments = wallets
-            .payments(wallet, &[("limit", READ_PAYMENTS)])
-            .await?
-            .items;
-        payments.retain(|it| matches!(it.state, Unsent | Pending | Confirmed));
-        // The balance is shown even if the stake cannot be read. Without a node, the wallet's retries would delay the page.
-        let stake = match page.has_validators && has_node {
-            true => wallets.stake(wallet).await.ok(),
-            false => None,
-        };
-        Ok(Self {
-            name: wallet.to_owned(),
-            balance,
-            payments,
-            rewards: stake.as_ref().and_then(|report| rewards_link(report, page)),
-            stake: stake.map(|it| it.stake).unwrap_or_default(),
-        })
-    }
-
-    fn has(&self, payment: &WalletPayment, direction: PaymentDirection) -> bool {
-        self.payments
-            .iter()
-            .any(|it| it.txid == payment.txid && it.direction == direction)
-    }
-}
-
 impl ShownWallets {
-    pub(super) async fn read(explorer: &Explorer, console: &Console, page: &Page) -> Self {
-        let names = console.wallet_names();
-        let names = names.filter(|name| page.is_operator() || is_public(explorer, name));
-        let has_node = explorer.follower.is_connected();
-        let reads = names.map(|name| Report::read(&console.wallets, name, has_node, page));
-        let reads = Vec::from_iter(reads);
-        let reads = async {
-            let mut reports = Vec::new();
-            for report in join_all(reads).await {
-                match report {
-                    Err(error) if error.status() == Some(404) => {}
-                    report => reports.push(report.ok()?),
-                }
-            }
-            if reports.is_empty() {
-                return Some((reports, Vec::new()));
-            }
-            Some((reports, validators(explorer, page).await))
-        };
-        let Ok(Some((reports, validators))) = timeout(WALLET_TIMEOUT, reads).await else {
+    pub(super) fn of(wallets: Option<&Wallets>, explorer: &Views, page: &Page) -> Self {
+        let Some(Wallets {
+            reports,
+            latest,
+            validators,
+        }) = wallets
+        else {
             return Self {
                 is_unavailable: true,
                 ..Self::default()
             };
         };
-        let payments = describe_payments(explorer, &reports, page).await;
         let account = |report: &Report| {
             let incoming = report.balance.untrusted_pending_sat;
-            let stakes = report.stake.iter();
+            let stakes = report.stake.iter().flat_map(|it| &it.stake);
             Account {
                 name: report.name.clone(),
-                is_public: is_public(explorer, &report.name),
+                is_public: report.is_public,
                 balance: coins(report.balance.total_sat),
                 incoming: (incoming > AmountSat::ZERO).then(|| coins(incoming)),
-                rewards: report.rewards.clone(),
+                rewards: report.stake.as_ref().and_then(|it| rewards_link(it, page)),
                 stakes: stakes.map(|it| Stake::of(it, explorer, page)).collect(),
             }
         };
+        let named = |id: &String| {
+            (
+                id.clone(),
+                explorer
+                    .names
+                    .of_validator(id)
+                    .unwrap_or_else(|| id.clone()),
+            )
+        };
+        let mut validators = Vec::from_iter(validators.iter().map(named));
+        // Not by rank, which a delegation changes while the list is open.
+        validators.sort_by(|a, b| a.1.cmp(&b.1));
         Self {
             accounts: reports.iter().map(account).collect(),
             has_demo: reports.iter().filter(|it| is_demo_wallet(&it.name)).count()
                 == DEMO_WALLETS.len(),
-            payments,
+            payments: latest.iter().map(|it| Payment::of(it, page)).collect(),
             validators,
             is_unavailable: false,
         }
     }
 }
 
-fn is_public(explorer: &Explorer, name: &str) -> bool {
-    is_demo_wallet(name) || explorer.names.wallet(name).is_some()
-}
-
-async fn validators(explorer: &Explorer, page: &Page) -> Vec<(String, String)> {
-    if !page.has_validators {
-        return Vec::new();
-    }
-    let found = explorer.node.validators(&ValidatorsQuery::default()).await;
-    let mut named = Vec::new();
-    for validator in found.map(|it| it.validators).unwrap_or_default() {
-        let delegate = validator.delegate.to_string();
-        let name = explorer.names.of(&delegate).or(validator.name);
-        named.push((delegate.clone(), name.unwrap_or(delegate)));
-    }
-    // Not by rank, which a delegation changes while the list is open.
-    named.sort_by(|a, b| a.1.cmp(&b.1));
-    named
-}
-
-async fn describe_payments(explorer: &Explorer, reports: &[Report], page: &Page) -> Vec<Payment> {
-    let mut payments = Vec::new();
-    for (report, found) in newest_payments(reports, &explorer.snapshots.pool()) {
-        let mut payment = Payment::of(found, report, reports, page);
-        if page.has_validators
-            && found.direction == PaymentDirection::Internal
-            && moves_stake(explorer, found.txid).await == Some(true)
-        {
-            payment.title = format!("{} · {}", report.name, page.t.stake);
-        }
-        payments.push(payment);
-    }
-    payments
-}
-
-/// Lists a payment between two shown wallets once, as its payer has it.
-fn newest_payments<'r>(
-    reports: &'r [Report],
-    pool: &PoolView,
-) -> Vec<(&'r Report, &'r FullWalletPayment)> {
-    let all = reports
-        .iter()
-        .flat_map(|report| report.payments.iter().map(move |it| (report, it)));
-    let is_listed_by_payer = |payment: &FullWalletPayment| {
-        payment.direction == PaymentDirection::Incoming
-            && reports
-                .iter()
-                .any(|it| it.has(payment, PaymentDirection::Outgoing))
-    };
-    let mut newest: Vec<_> = all.filter(|(_, it)| !is_listed_by_payer(it)).collect();
-    newest.sort_by_key(|(_, it)| {
-        // The network's clock can stand still or go back, so the mempool orders its payments.
-        let entry = pool.get(&Txid::from_bytes(it.txid.to_internal()));
-        let arrival = entry.map_or(u64::MAX, |entry| entry.arrival);
-        Reverse((it.height.unwrap_or(u32::MAX), arrival, it.created_at))
-    });
-    newest.truncate(MAX_PAYMENTS);
-    newest
-}
-
 impl Stake {
-    fn of(output: &WalletStakeOutput, explorer: &Explorer, page: &Page) -> Self {
+    fn of(output: &WalletStakeOutput, explorer: &Views, page: &Page) -> Self {
         let t = page.t;
-        let name = explorer.names.of(&output.delegate);
+
         let values = [
             ("amount", coins(output.amount_sat)),
             (
                 "validator",
-                html::named_link("validator", &output.delegate, name.as_deref()),
+                link_by_name("validator", &output.delegate, &explorer.names),
             ),
             (
                 "height",
@@ -295,15 +158,13 @@ impl Stake {
 }
 
 impl Payment {
-    fn of(payment: &WalletPayment, report: &Report, reports: &[Report], page: &Page) -> Self {
-        let (t, name) = (page.t, &report.name);
-        let payee = reports
-            .iter()
-            .find(|it| it.has(payment, PaymentDirection::Incoming));
+    fn of(latest: &LatestPayment, page: &Page) -> Self {
+        let (t, name, payment) = (page.t, &latest.wallet, &latest.payment);
         let title = match payment.direction {
+            _ if latest.moves_stake => format!("{name} · {}", t.stake),
             PaymentDirection::Incoming => format!("→ {name}"),
             PaymentDirection::Outgoing => {
-                format!("{name} → {}", payee.map_or("…", |it| it.name.as_str()))
+                format!("{name} → {}", latest.payee.as_deref().unwrap_or("…"))
             }
             PaymentDirection::Internal => format!("{name} → {name}"),
         };

@@ -8,8 +8,9 @@ use synod_explorer_index::ADDRESSES;
 use synod_script::Address;
 
 use crate::pages::frame::html::{self, Html};
-use crate::state::Explorer;
+use crate::pages::frame::parts::link_by_name;
 use crate::texts::Texts;
+use crate::views::Views;
 use crate::views::paths::encode;
 
 /// Characters of a value that a list shows.
@@ -69,14 +70,14 @@ pub(super) fn key_link(store: &str, name: &str) -> Html {
 }
 
 /// A link to a writer's address; a script without one is shown in hex.
-pub(super) fn writer(explorer: &Explorer, writer: &str) -> Html {
+pub(super) fn writer(explorer: &Views, writer: &str) -> Html {
     match Address::parse(writer, ADDRESSES) {
-        Ok(_) => html::named_link("address", writer, explorer.names.of(writer).as_deref()),
+        Ok(_) => link_by_name("address", writer, &explorer.names),
         Err(_) => preview(writer),
     }
 }
 
-pub(super) fn writers(explorer: &Explorer, writers: &[String], t: &Texts) -> Html {
+pub(super) fn writers(explorer: &Views, writers: &[String], t: &Texts) -> Html {
     if writers.is_empty() {
         return html::text(t.records.only_owner);
     }

@@ -2,16 +2,15 @@
 
 use synod_api::HashHex;
 use synod_api::records::{RecordState, RecordWrite, WriteOutcome};
-use synod_explorer_index::explore::{ExploreError, TxStatus, TxView};
+use synod_explorer_index::explore::TxView;
 use synod_explorer_index::kv::{payload_of, writer_name};
-use synod_explorer_index::snapshot::Snapshot;
 use synod_records::{Change, Condition, Payload};
 
 use super::parts;
 use crate::pages::frame::html::{self, Html};
 use crate::pages::frame::parts::{Fact, fact, rich};
-use crate::state::Explorer;
 use crate::texts::Texts;
+use crate::views::Views;
 use crate::views::paths::ROWS;
 
 /// The card of a transaction with a payload.
@@ -23,30 +22,22 @@ pub(crate) struct WriteCard {
 
 impl WriteCard {
     /// Describes a transaction; `None` if it addresses no store.
-    pub(crate) async fn of(
-        explorer: &Explorer,
-        snapshot: &mut Snapshot,
+    pub(crate) fn of(
+        explorer: &Views,
         view: &TxView,
+        write: Option<&RecordWrite>,
         t: &Texts,
-    ) -> Result<Option<Self>, ExploreError> {
-        let Some(payload) = payload_of(&view.transaction) else {
-            return Ok(None);
-        };
-        let write = match view.status {
-            TxStatus::Stale | TxStatus::Left { .. } => None,
-            _ => snapshot.kv_write(view.transaction.txid()).await?,
-        };
+    ) -> Option<Self> {
+        let payload = payload_of(&view.transaction)?;
         // Only an applied write is sure to have pages to link to.
-        let is_applied = write
-            .as_ref()
-            .is_some_and(|it| it.outcome == WriteOutcome::Applied);
+        let is_applied = write.is_some_and(|it| it.outcome == WriteOutcome::Applied);
         let store = payload.store().unwrap_or_default();
         let mut facts = vec![
             match is_applied {
                 true => rich(t.records.store, parts::store_link(store)),
                 false => fact(t.records.store, store),
             },
-            outcome(write.as_ref(), t),
+            outcome(write, t),
         ];
         facts.extend(write.map(|it| rich(t.records.writer, parts::writer(explorer, &it.writer))));
         facts.extend(action(explorer, &payload, t));
@@ -62,7 +53,7 @@ impl WriteCard {
             Payload::Batch { changes, .. } => changes.iter().take(ROWS).map(row).collect(),
             _ => Vec::new(),
         };
-        Ok(Some(Self { facts, changes }))
+        Some(Self { facts, changes })
     }
 }
 
@@ -103,7 +94,7 @@ fn outcome(write: Option<&RecordWrite>, t: &Texts) -> Fact {
     rich(name, html::badge(class, words))
 }
 
-fn action(explorer: &Explorer, payload: &Payload, t: &Texts) -> Vec<Fact> {
+fn action(explorer: &Views, payload: &Payload, t: &Texts) -> Vec<Fact> {
     let grant = |words: &str, scripts: &[Vec<u8>]| {
         let writers: Vec<String> = scripts.iter().map(|it| writer_name(it)).collect();
         let writers = parts::writers(explorer, &writers, t);

@@ -3,13 +3,13 @@
 use axum::extract::{Path, State};
 use axum::response::Response;
 use synod_explorer_index::explore::DroppedTxStatus;
-use synod_explorer_index::snapshot::Snapshot;
 use synod_primitives::Txid;
 
 use crate::pages::frame::failure::{PageResult, not_found_page, page_or_error};
 use crate::pages::frame::page::Visit;
-use crate::pages::frame::table::{BATCH, Columns, last_of_full, optional, plain, stream};
-use crate::state::Explorer;
+use crate::pages::frame::table::{Columns, optional, plain, stream};
+use crate::views::Views;
+use crate::views::reorgs::{DroppedTx, all_dropped};
 
 struct Row {
     txid: Txid,
@@ -27,48 +27,35 @@ const COLUMNS: Columns<'_, Row> = &[
 
 /// Offers them as a table.
 pub(crate) async fn table(
-    State(explorer): State<Explorer>,
+    State(explorer): State<Views>,
     visit: Visit,
     Path(id): Path<String>,
 ) -> Response {
-    let outcome = write_table(&explorer, &visit, id.parse().ok()).await;
+    let outcome = write_table(&explorer, &visit, id.parse().unwrap_or(-1)).await;
     page_or_error(&explorer, &visit, outcome)
 }
 
-async fn write_table(explorer: &Explorer, visit: &Visit, id: Option<i64>) -> PageResult {
-    let mut snapshot = explorer.snapshot().await?;
-    let before = id.and_then(|id| id.checked_add(1));
-    let found = snapshot.reader.reorgs(before, 1).await?.pop();
-    let Some(record) = found.filter(|record| Some(record.id) == id) else {
-        let t = visit.language.texts();
-        return Ok(not_found_page(explorer, visit, t.reorgs, t.not_found_text));
-    };
-    let id = record.id;
-    let read = move |mut snapshot: Snapshot, from| async move {
-        let mut rows = Vec::new();
-        for dropped in snapshot.reader.dropped_by(id, from, BATCH).await? {
-            let (fate, height, replaced_by) = match snapshot.dropped_tx_status(dropped).await? {
-                DroppedTxStatus::Confirmed { height } => ("confirmed", Some(height), None),
-                DroppedTxStatus::Mempool => ("mempool", None, None),
-                DroppedTxStatus::Replaced { by } => ("replaced", None, Some(by)),
-                DroppedTxStatus::Gone => ("gone", None, None),
-            };
-            rows.push(Row {
-                txid: dropped.txid,
-                fate,
-                height,
-                replaced_by,
-            });
+async fn write_table(explorer: &Views, visit: &Visit, id: i64) -> PageResult {
+    let t = visit.language.texts();
+    Ok(match all_dropped(explorer, id).await? {
+        Some(rows) => stream(&format!("reorg-{id}"), COLUMNS, rows.map(Row::of)),
+        None => not_found_page(explorer, visit, t.reorgs, t.not_found_text),
+    })
+}
+
+impl Row {
+    fn of((dropped, status): DroppedTx) -> Self {
+        let (fate, height, replaced_by) = match status {
+            DroppedTxStatus::Confirmed { height } => ("confirmed", Some(height), None),
+            DroppedTxStatus::Mempool => ("mempool", None, None),
+            DroppedTxStatus::Replaced { by } => ("replaced", None, Some(by)),
+            DroppedTxStatus::Gone => ("gone", None, None),
+        };
+        Self {
+            txid: dropped.txid,
+            fate,
+            height,
+            replaced_by,
         }
-        let next = last_of_full(&rows).map(|_| from + BATCH);
-        Ok((rows, next))
-    };
-    stream(
-        explorer,
-        &format!("reorg-{id}"),
-        COLUMNS,
-        (snapshot, 0),
-        read,
-    )
-    .await
+    }
 }

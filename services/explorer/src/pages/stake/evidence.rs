@@ -8,13 +8,13 @@ use synod_api::node::{EvidenceBody, EvidenceKind, EvidenceStatus};
 use synod_explorer_index::names::Names;
 use synod_explorer_index::text;
 
-use super::{StakeError, node_unreachable_page, validator_link};
+use super::{StakeError, node_unreachable_page, validator_link, validator_name};
 use crate::pages::frame::html::{self, Html};
 use crate::pages::frame::page::{Page, Visit, respond};
-use crate::pages::frame::table::{download, name_of, optional, plain, variant};
-use crate::state::Explorer;
+use crate::pages::frame::table::{download, optional, plain, variant};
 use crate::texts::Texts;
-use crate::views::stake::has_validators;
+use crate::views::Views;
+use crate::views::stake::{has_validators, state};
 
 /// A piece of evidence.
 struct EvidenceRow {
@@ -34,17 +34,16 @@ struct EvidenceView {
 }
 
 /// Lists the keys that were caught, the newest first.
-pub(crate) async fn evidence(State(explorer): State<Explorer>, visit: Visit) -> Response {
+pub(crate) async fn evidence(State(explorer): State<Views>, visit: Visit) -> Response {
     let t = visit.language.texts();
     let found = if has_validators(&explorer) {
-        explorer.node.evidence().await.map_err(StakeError::from)
+        state::evidence(&explorer).await.map_err(StakeError::from)
     } else {
         Err(StakeError::NoStake)
     };
     let (has_validators, rows) = match found {
         Ok(found) => {
             let rows = found
-                .evidence
                 .iter()
                 .map(|it| EvidenceRow::of(it, &explorer.names, t));
             (true, rows.collect())
@@ -66,9 +65,9 @@ pub(crate) async fn evidence(State(explorer): State<Explorer>, visit: Visit) -> 
 }
 
 /// `GET /evidence.csv`.
-pub(crate) async fn table(State(explorer): State<Explorer>, visit: Visit) -> Response {
-    let found = match explorer.node.evidence().await.map_err(StakeError::from) {
-        Ok(found) => found.evidence,
+pub(crate) async fn table(State(explorer): State<Views>, visit: Visit) -> Response {
+    let found = match state::evidence(&explorer).await.map_err(StakeError::from) {
+        Ok(found) => found,
         Err(StakeError::NoStake) => Vec::new(),
         Err(StakeError::NodeUnreachable) => return node_unreachable_page(&explorer, &visit),
     };
@@ -77,7 +76,7 @@ pub(crate) async fn table(State(explorer): State<Explorer>, visit: Visit) -> Res
         &found,
         &[
             ("delegate", &|row| plain(row.delegate)),
-            ("name", &|row| name_of(&explorer, row.delegate)),
+            ("name", &|row| validator_name(row.delegate, &explorer.names)),
             ("contradiction", &|row| variant(row.contradiction)),
             ("first_at", &|row| plain(row.first_at)),
             ("second_at", &|row| plain(row.second_at)),
@@ -111,10 +110,7 @@ impl EvidenceRow {
             (None, None) => html::text("–"),
         };
         Self {
-            whose: validator_link(
-                body.delegate,
-                names.of(&body.delegate.to_string()).as_deref(),
-            ),
+            whose: validator_link(body.delegate, names),
             offence,
             status: html::badge(class, words),
             slashed_in,

@@ -8,19 +8,20 @@ use axum::http::StatusCode;
 use axum::response::Response;
 use synod_api::AmountSat;
 use synod_api::node::{BlockRef, CheckpointWithHeight, EpochVotes, FinalityStatus};
+use synod_explorer_index::names::Names;
 use synod_explorer_index::text;
 
 use super::keys::{KeyGroups, handover_keys, links};
-use super::{StakeError, node_unreachable_page, percent, share};
+use super::{StakeError, node_unreachable_page, percent, share, validator_name};
 use crate::pages::frame::html::{self, Html};
 use crate::pages::frame::page::{Page, Visit, respond};
-use crate::pages::frame::table::{download, plain};
+use crate::pages::frame::table::{download, optional, plain};
 use crate::pages::members::margin_words;
-use crate::state::Explorer;
 use crate::texts::Texts;
-use crate::views::blocks::proposer_ids::{Roster, fetch_roster};
+use crate::views::Views;
 use crate::views::members::{Margin, current_finality, fetch_members};
 use crate::views::stake::has_validators;
+use crate::views::stake::state::checkpoint_votes;
 
 /// The votes for a checkpoint.
 struct VoteRow {
@@ -55,7 +56,7 @@ struct Finality {
 }
 
 /// Shows what is final, and how far the votes for what follows have come.
-pub(crate) async fn finality(State(explorer): State<Explorer>, visit: Visit) -> Response {
+pub(crate) async fn finality(State(explorer): State<Views>, visit: Visit) -> Response {
     let found = if has_validators(&explorer) {
         current_finality(&explorer).await.map_err(StakeError::from)
     } else {
@@ -69,9 +70,9 @@ pub(crate) async fn finality(State(explorer): State<Explorer>, visit: Visit) -> 
 }
 
 /// `GET /finality.csv`: the votes for each checkpoint.
-pub(crate) async fn table(State(explorer): State<Explorer>, visit: Visit) -> Response {
-    let found = match explorer.node.finality().await.map_err(StakeError::from) {
-        Ok(found) => found.epochs,
+pub(crate) async fn table(State(explorer): State<Views>, visit: Visit) -> Response {
+    let found = match checkpoint_votes(&explorer).await.map_err(StakeError::from) {
+        Ok(found) => found,
         Err(StakeError::NoStake) => Vec::new(),
         Err(StakeError::NodeUnreachable) => return node_unreachable_page(&explorer, &visit),
     };
@@ -88,11 +89,26 @@ pub(crate) async fn table(State(explorer): State<Explorer>, visit: Visit) -> Res
             ("missing", &|row| {
                 Vec::from_iter(row.missing.iter().map(plain)).join(" ")
             }),
+            ("height", &|row| optional(row.target.height)),
+            ("source_block", &|row| plain(row.source.checkpoint.hash)),
+            ("source_height", &|row| optional(row.source.height)),
+            ("validators", &|row| optional(row.validators)),
+            ("total_sat", &|row| {
+                optional(row.total_sat.map(AmountSat::to_sat))
+            }),
+            ("missing_names", &|row| {
+                Vec::from_iter(
+                    row.missing
+                        .iter()
+                        .map(|it| validator_name(*it, &explorer.names)),
+                )
+                .join("; ")
+            }),
         ],
     )
 }
 
-fn without(explorer: &Explorer, visit: &Visit) -> Finality {
+fn without(explorer: &Views, visit: &Visit) -> Finality {
     let t = visit.language.texts();
     Finality {
         page: Page::new(explorer, visit, t.finality).in_section("validators"),
@@ -112,12 +128,12 @@ fn without(explorer: &Explorer, visit: &Visit) -> Finality {
     }
 }
 
-async fn full(explorer: &Explorer, visit: &Visit, found: &FinalityStatus) -> Finality {
+async fn full(explorer: &Views, visit: &Visit, found: &FinalityStatus) -> Finality {
     let t = visit.language.texts();
     // Else the blocks themselves are the votes, and the node reports how far they have come.
     let has_votes = found.engine == "pos";
     let published = found.published_lag;
-    let roster = fetch_roster(explorer).await.unwrap_or_default();
+    let names = &explorer.names;
     let (section, margin) = match fetch_members(explorer).await {
         Ok(Some(status)) => ("members", Margin::of_members(&status)),
         _ => ("validators", Margin::of_voters(found)),
@@ -129,11 +145,11 @@ async fn full(explorer: &Explorer, visit: &Visit, found: &FinalityStatus) -> Fin
         .collect();
     Finality {
         margin: margin_words(margin, t),
-        silent: links(&Vec::from_iter(silent), &roster),
+        silent: links(&Vec::from_iter(silent), names),
         handover: found
             .handover
             .as_ref()
-            .map(|it| handover_keys(it, &roster, t)),
+            .map(|it| handover_keys(it, names, t)),
         page: Page::new(explorer, visit, t.finality)
             .in_section(section)
             .api("/v1/finality".to_owned()),
@@ -158,7 +174,7 @@ async fn full(explorer: &Explorer, visit: &Visit, found: &FinalityStatus) -> Fin
         rows: found
             .epochs
             .iter()
-            .map(|it| VoteRow::of(it, &roster, t))
+            .map(|it| VoteRow::of(it, names, t))
             .collect(),
     }
 }
@@ -179,7 +195,7 @@ fn checkpoint(it: &CheckpointWithHeight, t: &Texts) -> Html {
 }
 
 impl VoteRow {
-    fn of(it: &EpochVotes, roster: &Roster, t: &Texts) -> Self {
+    fn of(it: &EpochVotes, names: &Names, t: &Texts) -> Self {
         let (weight, total) = (it.weight_sat.to_sat(), it.total_sat.map(AmountSat::to_sat));
         Self {
             target: checkpoint(&it.target, t),
@@ -188,7 +204,7 @@ impl VoteRow {
             weight: total.map_or_else(|| "–".to_owned(), |total| percent(weight, total)),
             share: total.map_or(0, |total| share(weight, total)),
             is_justified: it.is_justified,
-            missing: links(&it.missing, roster),
+            missing: links(&it.missing, names),
         }
     }
 }

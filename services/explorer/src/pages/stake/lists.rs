@@ -3,7 +3,6 @@
 use askama::Template;
 use serde::Deserialize;
 use synod_explorer_index::explore::ExploreError;
-use synod_explorer_index::snapshot::Snapshot;
 use synod_explorer_index::stake::{IncomePeriod, Staker, Window};
 use synod_explorer_index::text;
 use synod_service::page::Page;
@@ -14,6 +13,7 @@ use crate::pages::statistics::chart;
 use crate::texts::Texts;
 use crate::views::filter::Dates;
 use crate::views::paths::ROWS;
+use crate::views::stake::History;
 
 /// The rows of each list in the overview.
 const OVERVIEW_ROWS: usize = 5;
@@ -87,8 +87,8 @@ impl Sections {
     }
 
     /// Restricts the lists to the requested period.
-    pub(super) async fn restrict(&mut self, snapshot: &mut Snapshot) -> Result<(), ExploreError> {
-        self.window = self.dates.restrict(self.window, snapshot).await?;
+    pub(super) async fn restrict(&mut self, history: &mut History) -> Result<(), ExploreError> {
+        self.window = history.restrict(self.window, &self.dates).await?;
         Ok(())
     }
 

@@ -9,10 +9,10 @@ use synod_explorer_index::stake::{StakeEventKind, accused, operations_of};
 use synod_primitives::{TxOut, Witness};
 use synod_seal::{DelegateHash, StakeKind, StakeProgram};
 
-use super::{delegate_link, owner_link};
+use super::{owner_link, validator_link};
 use crate::pages::frame::html::{self, Html};
-use crate::state::Explorer;
 use crate::texts::Texts;
+use crate::views::Views;
 
 /// The stake that an output holds.
 pub(crate) fn program(output: &TxOut) -> Option<StakeProgram> {
@@ -89,12 +89,11 @@ fn stakes<'v>(
 pub(crate) fn name_output(
     output: &TxOut,
     is_coinbase: Option<bool>,
-    explorer: &Explorer,
+    explorer: &Views,
     t: &Texts,
 ) -> Option<Html> {
     let stake = program(output)?;
     explorer
-        .follower
         .network()
         .filter(|network| network.has_validators())?;
     let pattern = match stake.kind {
@@ -106,7 +105,7 @@ pub(crate) fn name_output(
     };
     let values = [
         ("owner", owner_link(stake.owner, &explorer.names)),
-        ("validator", delegate_link(stake.delegate, &explorer.names)),
+        ("validator", validator_link(stake.delegate, &explorer.names)),
     ];
     Some(html::sentence(pattern, &values))
 }
@@ -120,7 +119,7 @@ fn phrase(
 ) -> Option<Html> {
     let (delegates, amounts): (BTreeSet<DelegateHash>, Vec<i64>) = stakes.unzip();
     let validator = match delegates.len() {
-        0 | 1 => delegate_link(*delegates.first()?, names),
+        0 | 1 => validator_link(*delegates.first()?, names),
         count => html::sentence(
             t.several_validators,
             &[("count", html::text(&count.to_string()))],

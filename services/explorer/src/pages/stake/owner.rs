@@ -5,9 +5,7 @@ use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use axum::response::Response;
 use synod_api::KeyHashHex;
-use synod_api::node::ValidatorDetails;
 use synod_explorer_index::stake::Staker;
-use tokio::time::timeout;
 
 use super::history_error_page;
 use super::lists::{ListQuery, Sections};
@@ -17,10 +15,10 @@ use crate::pages::frame::failure::{PageQuery, not_found_page};
 use crate::pages::frame::html::{self, Html};
 use crate::pages::frame::page::{Page, Visit, respond};
 use crate::pages::frame::parts::{Fact, rich};
-use crate::state::Explorer;
-use crate::state::consensus_health::NODE_TIMEOUT;
+use crate::views::Views;
 use crate::views::filter::Dates;
-use crate::views::stake::{History, HistoryError, OwnerReport, add_histories, find_validators};
+use crate::views::stake::state::current_validators;
+use crate::views::stake::{History, HistoryError, OwnerReport};
 
 #[derive(Template)]
 #[template(path = "owner.html")]
@@ -36,7 +34,7 @@ struct OwnerView {
 
 /// Shows an owner's stake, rewards and release dates.
 pub(crate) async fn owner(
-    State(explorer): State<Explorer>,
+    State(explorer): State<Views>,
     visit: Visit,
     Path(owner): Path<String>,
     PageQuery(query): PageQuery<ListQuery>,
@@ -52,16 +50,8 @@ pub(crate) async fn owner(
     }
 }
 
-/// Returns `None` if the node does not respond; the rest of the page needs only the index.
-async fn current_validators(explorer: &Explorer) -> Option<Vec<ValidatorDetails>> {
-    let listing = timeout(NODE_TIMEOUT, find_validators(explorer, |_| true));
-    let mut page = listing.await.ok()?.ok()?;
-    add_histories(explorer, &mut page).await.ok()?;
-    Some(page.validators)
-}
-
 async fn load(
-    explorer: &Explorer,
+    explorer: &Views,
     visit: &Visit,
     owner: KeyHashHex,
     query: ListQuery,
@@ -74,33 +64,31 @@ async fn load(
         Sections::new(staker, query, dates, t),
         Tables::new(explorer, t),
     );
-    sections.restrict(&mut history.snapshot).await?;
-    let (reader, terms, window) = (&mut history.snapshot.reader, history.terms, sections.window);
+    sections.restrict(&mut history).await?;
+    let (terms, window) = (history.terms, sections.window);
     if sections.shows("outputs") {
-        let page = sections.cut(reader.owned_stake(owner, terms).await?);
+        let page = sections.cut(history.outputs(owner).await?);
         sections.add(
             "outputs",
             tables.outputs(page, terms.unbonding_blocks, validators.as_deref()),
         );
     }
     if sections.is_overview() {
-        sections.add_income(&reader.income(staker, window.heights).await?);
+        sections.add_income(&history.income(staker, window.heights).await?);
     }
     if sections.shows("rewards") {
-        let page = reader
-            .delegator_rewards(owner, history.reward_blocks, window)
-            .await?;
+        let page = history.rewards(owner, window).await?;
         sections.add("rewards", tables.rewards(page));
     }
     if sections.shows("events") {
-        let page = reader.stake_events(staker, window).await?;
+        let page = history.events(staker, window).await?;
         sections.add("events", tables.events(page, staker));
     }
     Ok(OwnerView::new(explorer, visit, report, sections))
 }
 
 impl OwnerView {
-    fn new(explorer: &Explorer, visit: &Visit, report: OwnerReport, sections: Sections) -> Self {
+    fn new(explorer: &Views, visit: &Visit, report: OwnerReport, sections: Sections) -> Self {
         let t = visit.language.texts();
         let (words, totals) = (&t.staking, report.totals);
         let title = report.name.unwrap_or_else(|| words.owner.to_owned());

@@ -52,8 +52,7 @@ pub(super) fn explanation(
     t: &Texts,
 ) -> Vec<String> {
     let (words, state) = (&t.staking, details.state);
-    let has_seat =
-        details.seat.is_some() && !matches!(state, KeyState::Slashed | KeyState::Excluded);
+    let has_seat = details.seat.is_some();
     let is_leaving = details.is_outvoted || matches!(state, KeyState::Jailed | KeyState::Unbonding);
     let is_offline = is_online == Some(false);
     let sentences = [

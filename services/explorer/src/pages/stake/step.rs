@@ -1,22 +1,20 @@
 //! The current step of an engine with stake, for the home page.
 
-use synod_api::ClientError;
 use synod_api::node::{EpochVotes, ValidatorPage};
 use synod_explorer_index::stake::PastTurn;
 use synod_explorer_index::text;
-use synod_seal::Seal;
 
 use super::validators::turns;
 use crate::pages::block::proposers::{self, Proposers, Schedule};
 use crate::pages::frame::html;
 use crate::pages::frame::parts::{Fact, fact, rich};
-use crate::state::Explorer;
 use crate::texts::Texts;
-use crate::views::stake::named_validators;
-use crate::views::stake::roster::{FIRST_PAGE, roster};
+use crate::views::Views;
+use crate::views::consensus::ConsensusView;
+use crate::views::stake::roster::roster;
 
 pub(super) fn schedule(
-    explorer: &Explorer,
+    explorer: &Views,
     found: &ValidatorPage,
     turns: &[PastTurn],
     t: &Texts,
@@ -33,30 +31,31 @@ pub(super) fn schedule(
         } else {
             t.epoch
         },
-        final_height: explorer.follower.final_height(),
+        final_height: explorer.final_height(),
         justified_height: None,
     }
 }
 
 /// Returns the slot, its epoch or round, the next proposer and the votes, with the proposers of the last slots.
-pub(in crate::pages) async fn step(
-    explorer: &Explorer,
-    seals: &[(u32, Seal)],
-    past: &[PastTurn],
+pub(in crate::pages) fn step(
+    explorer: &Views,
+    view: &ConsensusView,
     t: &Texts,
-) -> Result<(Vec<Fact>, Proposers), ClientError> {
-    let found = named_validators(explorer, &FIRST_PAGE).await?;
-    let finality = explorer.node.finality().await?;
+) -> Option<(Vec<Fact>, Proposers)> {
+    let (found, finality) = view.stake.as_ref()?;
     let schedule = Schedule {
-        justified_height: finality.justified.and_then(|checkpoint| checkpoint.height),
-        ..schedule(explorer, &found, past, t)
+        justified_height: finality
+            .justified
+            .as_ref()
+            .and_then(|checkpoint| checkpoint.height),
+        ..schedule(explorer, found, &view.turns, t)
     };
     let mut facts = vec![
         fact(t.slot, text::grouped(found.slot)),
         fact(schedule.period, text::grouped(found.epoch)),
     ];
     if !explorer.consensus_health().is_halted() {
-        let next = turns(&found, 1, explorer.clock.now(), t).pop();
+        let next = turns(&found.turns, 1, explorer, t).pop();
         facts.extend(next.map(|it| rich(t.next_proposer, it.whose)));
     }
     facts.extend(
@@ -70,9 +69,9 @@ pub(in crate::pages) async fn step(
             .prevoted_height
             .map(|it| rich(t.prevoted, html::height_link(it))),
     );
-    Ok((
+    Some((
         facts,
-        proposers::slots(seals, &schedule, &roster(&found), &explorer.names, t),
+        proposers::slots(&view.seals, &schedule, &roster(found), &explorer.names, t),
     ))
 }
 

@@ -1,5 +1,6 @@
 //! The columns and cells of the lists about stake.
 
+use askama::Template;
 use synod_api::node::ValidatorDetails;
 use synod_api::{HashHex, KeyHashHex};
 use synod_explorer_index::names::Names;
@@ -15,8 +16,8 @@ use super::validators::{amount, rate};
 use super::{owner_link, standing, validator_link};
 use crate::pages::frame::html::{self, Html};
 use crate::pages::transaction::inputs_outputs::output_link;
-use crate::state::Explorer;
 use crate::texts::Texts;
+use crate::views::Views;
 
 pub(super) struct Column {
     pub(super) title: &'static str,
@@ -74,6 +75,22 @@ fn beside(first: Html, second: Html) -> Html {
     html::sentence("{first} {second}", &[("first", first), ("second", second)])
 }
 
+#[derive(Template)]
+#[template(
+    ext = "html",
+    source = r#"{{ paid }}<br><small><span class="faint">{{ label }}</span> {{ accrued }}</small>"#
+)]
+struct WithAccrued {
+    paid: Html,
+    label: &'static str,
+    accrued: Html,
+}
+
+/// Returns whether a commission applies only after the next block.
+pub(super) fn is_announced(change: &CommissionChange, tip: u32) -> bool {
+    change.from_height > Some(tip + 1)
+}
+
 pub(crate) fn operation_label(kind: StakeEventKind, t: &Texts) -> &'static str {
     let words = &t.staking;
     match kind {
@@ -96,7 +113,7 @@ pub(super) struct Tables<'a> {
 }
 
 impl<'a> Tables<'a> {
-    pub(super) fn new(explorer: &'a Explorer, t: &'static Texts) -> Self {
+    pub(super) fn new(explorer: &'a Views, t: &'static Texts) -> Self {
         Self {
             t,
             names: &explorer.names,
@@ -110,9 +127,7 @@ impl<'a> Tables<'a> {
 
     fn validator(&self, delegate: Option<KeyHashHex>) -> Html {
         match delegate {
-            Some(delegate) => {
-                validator_link(delegate, self.names.of(&delegate.to_string()).as_deref())
-            }
+            Some(delegate) => validator_link(delegate, self.names),
             None => html::text("–"),
         }
     }
@@ -192,7 +207,7 @@ impl<'a> Tables<'a> {
         ];
         Table::new(words.commissions, columns.map(left), page, |change| {
             let from = match change.from_height {
-                Some(height) if height > tip + 1 => {
+                Some(height) if is_announced(change, tip) => {
                     beside(number(height), html::badge("pending", words.announced))
                 }
                 Some(height) => number(height),
@@ -224,6 +239,14 @@ impl<'a> Tables<'a> {
             let rewards = match (delegator.bond_sat, delegator.rewards_sat) {
                 (1.., 0) => html::text("–"),
                 (_, sat) => amount(sat),
+            };
+            let rewards = match delegator.accrued_sat {
+                Some(sat @ 1..) => Html::of(&WithAccrued {
+                    paid: rewards,
+                    label: t.staking.accrued,
+                    accrued: amount(sat),
+                }),
+                _ => rewards,
             };
             [
                 owner,

@@ -12,16 +12,17 @@ use synod_primitives::{OutPoint, Txid};
 
 use super::lists::{ListQuery, Sections};
 use super::tables::Tables;
-use super::validators::{SlotRow, amount, commission, rate, unattributed_note, uptime};
+use super::validators::{SlotRow, amount, commission, rate, turns, unattributed_note, uptime};
 use super::{history_error_page, owner_link, percent, standing};
 use crate::pages::frame::failure::{PageQuery, not_found_page};
 use crate::pages::frame::html::{self, Html};
 use crate::pages::frame::page::{Page, Visit, respond};
 use crate::pages::frame::parts::{Fact, fact, mono, rich};
 use crate::pages::transaction::inputs_outputs::output_link;
-use crate::state::Explorer;
 use crate::texts::Texts;
+use crate::views::Views;
 use crate::views::filter::Dates;
+use crate::views::stake::lists::Accrued;
 use crate::views::stake::{History, HistoryError, ValidatorReport, commission_rules, weight};
 
 /// Slots to come that are listed.
@@ -46,7 +47,7 @@ struct ValidatorView {
 
 /// Shows a validator.
 pub(crate) async fn validator(
-    State(explorer): State<Explorer>,
+    State(explorer): State<Views>,
     visit: Visit,
     Path(delegate): Path<String>,
     PageQuery(query): PageQuery<ListQuery>,
@@ -63,62 +64,60 @@ pub(crate) async fn validator(
 }
 
 async fn load(
-    explorer: &Explorer,
+    explorer: &Views,
     visit: &Visit,
     delegate: KeyHashHex,
     query: ListQuery,
     dates: Dates,
 ) -> Result<ValidatorView, HistoryError> {
     let (t, staker) = (visit.language.texts(), Staker::Validator(delegate));
-    let rules = commission_rules(explorer).await?;
+    let (rules, accrued) = (
+        commission_rules(explorer).await?,
+        Accrued::read(explorer, delegate).await,
+    );
     let (mut history, report) = History::of_validator(explorer, delegate).await?;
     let (mut sections, tables) = (
         Sections::new(staker, query, dates, t),
         Tables::new(explorer, t),
     );
-    sections.restrict(&mut history.snapshot).await?;
-    let (reader, window) = (&mut history.snapshot.reader, sections.window);
+    sections.restrict(&mut history).await?;
+    let window = sections.window;
     if sections.shows("slashings") && report.slashed_sat > 0 {
-        let page = reader.slashings(delegate, window).await?;
+        let page = history.slashings(delegate, window).await?;
         sections.add("slashings", tables.slashings(page));
     }
     if sections.is_overview() {
-        sections.add_income(&reader.income(staker, window.heights).await?);
+        sections.add_income(&history.income(staker, window.heights).await?);
     }
     if sections.shows("delegators") {
-        let page = sections.cut(reader.delegators(delegate, history.terms).await?);
+        let page = sections.cut(history.delegators(delegate, &accrued).await?);
         sections.add("delegators", tables.delegators(page));
     }
     if sections.shows("commissions") {
-        let page = sections.cut(reader.commissions(delegate, rules, window.heights).await?);
+        let page = sections.cut(history.commissions(delegate, rules, window.heights).await?);
         sections.add(
             "commissions",
-            tables.commissions(page, history.snapshot.tip.height),
+            tables.commissions(page, history.tip_height()),
         );
     }
     if sections.shows("blocks") {
-        let page = reader.validator_blocks(delegate, window).await?;
+        let page = history.blocks(delegate, window).await?;
         sections.add("blocks", tables.blocks(page));
     }
     if sections.shows("missed-slots") {
-        let page = reader.missed_slots(delegate, window).await?;
+        let page = history.missed_slots(delegate, window).await?;
         sections.add("missed-slots", tables.missed_slots(page));
     }
     if sections.shows("events") {
-        let page = reader.stake_events(staker, window).await?;
+        let page = history.events(staker, window).await?;
         sections.add("events", tables.events(page, staker));
     }
     Ok(ValidatorView::new(explorer, visit, &report, sections))
 }
 
 impl ValidatorView {
-    fn new(
-        explorer: &Explorer,
-        visit: &Visit,
-        report: &ValidatorReport,
-        sections: Sections,
-    ) -> Self {
-        let (t, now) = (visit.language.texts(), explorer.clock.now());
+    fn new(explorer: &Views, visit: &Visit, report: &ValidatorReport, sections: Sections) -> Self {
+        let t = visit.language.texts();
         let name = report.name.as_deref();
         let title = name.unwrap_or(t.validator).to_owned();
         let (current, is_online) = (report.current.as_ref(), report.history.is_online);
@@ -150,12 +149,7 @@ impl ValidatorView {
             work: work_facts(report, t),
             unattributed: unattributed_note(report.unattributed_slots, t),
             sections: sections.rendered,
-            turns: report
-                .turns
-                .iter()
-                .take(TURNS)
-                .map(|turn| SlotRow::new(turn, name, now, t))
-                .collect(),
+            turns: turns(&report.turns, TURNS, explorer, t),
         }
     }
 }
@@ -163,10 +157,10 @@ impl ValidatorView {
 fn stake_facts(
     report: &ValidatorReport,
     details: &ValidatorDetails,
-    explorer: &Explorer,
+    explorer: &Views,
     t: &Texts,
 ) -> Vec<Fact> {
-    let network = explorer.follower.network();
+    let network = explorer.network();
     let engine = network.as_ref().map_or("", |it| &it.engine);
     let weight_label = if engine == "dpos" {
         t.votes

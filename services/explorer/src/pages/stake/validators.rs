@@ -5,29 +5,27 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Redirect, Response};
 use serde::Deserialize;
-use synod_api::KeyHashHex;
-use synod_api::node::{
-    Handover, Turn, ValidatorDetails, ValidatorHistory, ValidatorPage, ValidatorsQuery,
-};
-use synod_explorer_index::explore::ExploreError;
+use synod_api::node::{Turn, ValidatorDetails, ValidatorHistory, ValidatorPage};
+use synod_explorer_index::names::Names;
 use synod_explorer_index::text;
 
 use super::keys::{KeyGroups, handover_keys};
 use super::{
-    StakeError, compact, node_unreachable_page, percent, share, slot_time, standing, validator_link,
+    StakeError, compact, node_unreachable_page, percent, share, slot_time, standing,
+    validator_link, validator_name,
 };
 use crate::pages::block::proposers;
 use crate::pages::frame::failure::{PageQuery, error_page};
 use crate::pages::frame::html::{self, Html};
 use crate::pages::frame::page::{Page, Visit, respond};
 use crate::pages::frame::table::{Columns, coins, download, optional, plain, untrusted, variant};
-use crate::state::Explorer;
 use crate::texts::Texts;
+use crate::views::Views;
 use crate::views::paths::encode;
 use crate::views::stake::roster::{PAGE, roster};
+use crate::views::stake::state::{ValidatorList, next_turns};
 use crate::views::stake::{
-    Order, RankingQuery, add_histories, apply_names, find_validators, has_validators,
-    ranked_validators, weight,
+    Order, RankingQuery, add_histories, find_validators, has_validators, ranked_validators, weight,
 };
 
 /// Slots to come that are listed.
@@ -114,7 +112,7 @@ impl Validators {
 
 /// Lists the validators, by default the largest stake first.
 pub(crate) async fn validators(
-    State(explorer): State<Explorer>,
+    State(explorer): State<Views>,
     visit: Visit,
     PageQuery(from): PageQuery<ListCursor>,
 ) -> Response {
@@ -135,24 +133,8 @@ pub(crate) async fn validators(
         Err(StakeError::NoStake)
     };
     match page {
-        Ok(mut found) => match read_index(&explorer, &mut found, visit.language.texts()).await {
-            Ok(indexed) => {
-                let handover = explorer
-                    .node
-                    .finality()
-                    .await
-                    .ok()
-                    .and_then(|it| it.handover);
-                let view = full(
-                    &explorer,
-                    &visit,
-                    &found,
-                    indexed,
-                    handover.as_ref(),
-                    from.sort,
-                );
-                respond(StatusCode::OK, &view)
-            }
+        Ok(page) => match ValidatorList::around(&explorer, page).await {
+            Ok(list) => respond(StatusCode::OK, &full(&explorer, &visit, &list, from.sort)),
             Err(error) => error_page(&explorer, &visit, error),
         },
         Err(StakeError::NoStake) => respond(StatusCode::OK, &without(&explorer, &visit)),
@@ -160,38 +142,14 @@ pub(crate) async fn validators(
     }
 }
 
-/// What the index knows about slots.
-struct IndexedSlots {
-    strip: Html,
-    unattributed: u64,
-}
-
-/// Adds the validators' names, and draws the last slots.
-async fn read_index(
-    explorer: &Explorer,
-    found: &mut ValidatorPage,
-    t: &Texts,
-) -> Result<IndexedSlots, ExploreError> {
-    apply_names(explorer, found);
-    let mut snapshot = explorer.snapshot().await?;
-    let seals = snapshot.seals(proposers::MAX_SQUARES).await?;
-    let unattributed = snapshot.reader.unattributed_slots().await?;
-    let turns = snapshot.reader.recent_turns(proposers::MAX_SQUARES).await?;
-    let schedule = super::step::schedule(explorer, found, &turns, t);
-    Ok(IndexedSlots {
-        strip: proposers::slots(&seals, &schedule, &roster(found), &explorer.names, t).strip,
-        unattributed,
-    })
-}
-
-fn frame(explorer: &Explorer, visit: &Visit, has_stake: bool) -> Page {
+fn frame(explorer: &Views, visit: &Visit, has_stake: bool) -> Page {
     let t = visit.language.texts();
     Page::new(explorer, visit, t.validators)
         .in_section("validators")
         .api_if(has_stake, "/v1/validators")
 }
 
-fn without(explorer: &Explorer, visit: &Visit) -> Validators {
+fn without(explorer: &Views, visit: &Visit) -> Validators {
     Validators {
         page: frame(explorer, visit, false),
         has_validators: false,
@@ -207,15 +165,9 @@ fn without(explorer: &Explorer, visit: &Visit) -> Validators {
     }
 }
 
-fn full(
-    explorer: &Explorer,
-    visit: &Visit,
-    found: &ValidatorPage,
-    slots: IndexedSlots,
-    handover: Option<&Handover>,
-    order: Order,
-) -> Validators {
-    let (t, now) = (visit.language.texts(), explorer.clock.now());
+fn full(explorer: &Views, visit: &Visit, list: &ValidatorList, order: Order) -> Validators {
+    let (t, found, names) = (visit.language.texts(), &list.page, &explorer.names);
+    let schedule = super::step::schedule(explorer, found, &list.past_turns, t);
     let rows = found.validators.iter();
     let cursor = found.next_cursor.as_deref().map(encode);
     Validators {
@@ -223,27 +175,19 @@ fn full(
         has_validators: true,
         summary: Summary::of(explorer, found),
         share_label: standing::share_label(&found.engine, t),
-        handover: handover.map(|it| handover_keys(it, &roster(found), t)),
-        rows: rows.map(|it| Row::of(it, found, t)).collect(),
-        turns: turns(found, TURNS, now, t),
-        slots: slots.strip,
-        unattributed: unattributed_note(slots.unattributed, t),
+        handover: list.handover.as_ref().map(|it| handover_keys(it, names, t)),
+        rows: rows.map(|it| Row::of(it, found, names, t)).collect(),
+        turns: turns(&found.turns, TURNS, explorer, t),
+        slots: proposers::slots(&list.seals, &schedule, &roster(found), names, t).strip,
+        unattributed: unattributed_note(list.unattributed_slots, t),
         later: cursor.map(|cursor| format!("/validators?cursor={cursor}&sort={}", order.name())),
         order,
     }
 }
 
-fn name_of(found: &ValidatorPage, delegate: KeyHashHex) -> Option<&str> {
-    let mut validators = found.validators.iter();
-    validators
-        .find(|it| it.delegate == delegate)?
-        .name
-        .as_deref()
-}
-
 impl Summary {
-    fn of(explorer: &Explorer, found: &ValidatorPage) -> Self {
-        let (totals, last) = (&found.totals, explorer.follower.final_height());
+    fn of(explorer: &Views, found: &ValidatorPage) -> Self {
+        let (totals, last) = (&found.totals, explorer.final_height());
         Self {
             engine: found.engine.clone(),
             count: text::grouped(totals.validators),
@@ -259,7 +203,7 @@ impl Summary {
 
 /// `GET /validators.csv`: all of them.
 pub(crate) async fn table(
-    State(explorer): State<Explorer>,
+    State(explorer): State<Views>,
     visit: Visit,
     PageQuery(query): PageQuery<ListCursor>,
 ) -> Response {
@@ -271,10 +215,9 @@ pub(crate) async fn table(
 }
 
 /// `GET /slots.csv`: the slots to come, and whose they are.
-pub(crate) async fn slots_table(State(explorer): State<Explorer>, visit: Visit) -> Response {
-    let found = explorer.node.validators(&ValidatorsQuery::default()).await;
-    let turns = match found.map_err(StakeError::from) {
-        Ok(found) => found.turns,
+pub(crate) async fn slots_table(State(explorer): State<Views>, visit: Visit) -> Response {
+    let turns = match next_turns(&explorer).await.map_err(StakeError::from) {
+        Ok(turns) => turns,
         Err(StakeError::NoStake) => Vec::new(),
         Err(StakeError::NodeUnreachable) => return node_unreachable_page(&explorer, &visit),
     };
@@ -285,12 +228,27 @@ pub(crate) async fn slots_table(State(explorer): State<Explorer>, visit: Visit) 
             ("slot", &|turn| plain(turn.slot)),
             ("unix_time", &|turn| plain(turn.time)),
             ("delegate", &|turn| plain(turn.delegate)),
+            ("name", &|turn| {
+                validator_name(turn.delegate, &explorer.names)
+            }),
         ],
     )
 }
 
 fn history(details: &ValidatorDetails) -> ValidatorHistory {
     details.history.clone().unwrap_or_default()
+}
+
+fn stake_sat(details: &ValidatorDetails) -> u64 {
+    details
+        .bond_sat
+        .to_sat()
+        .saturating_add(details.delegated_sat.to_sat())
+}
+
+fn weight_in(details: &ValidatorDetails, page: &ValidatorPage) -> (u64, u64) {
+    let (active, bonded) = (page.totals.active_sat, page.totals.bonded_sat);
+    weight(details, &page.engine, active.to_sat(), bonded.to_sat())
 }
 
 fn in_coins(sat: u64) -> String {
@@ -322,33 +280,51 @@ const COLUMNS: Columns<'_, ValidatorDetails> = &[
     ("income_7d_sat", &|row| plain(history(row).income_7d_sat)),
     ("income_31d_sat", &|row| plain(history(row).income_31d_sat)),
     ("is_outvoted", &|row| plain(row.is_outvoted)),
+    ("stake_sat", &|row| plain(stake_sat(row))),
+    ("next_commission_percent", &|row| {
+        optional(row.next_commission_percent)
+    }),
+    ("next_commission_height", &|row| {
+        optional(row.next_commission_height)
+    }),
+    ("is_voter", &|row| optional(row.is_voter)),
+    ("votes_above_height", &|row| {
+        optional(row.votes_above_height)
+    }),
+    ("total_slots", &|row| {
+        plain(history(row).blocks + history(row).missed_slots)
+    }),
+    ("uptime_percent", &|row| {
+        uptime(&history(row)).replace([' ', '%', '–'], "")
+    }),
 ];
 
-async fn write_table(explorer: &Explorer, order: Order) -> Result<Response, StakeError> {
+async fn write_table(explorer: &Views, order: Order) -> Result<Response, StakeError> {
     let mut found = find_validators(explorer, |_| true).await?;
     add_histories(explorer, &mut found)
         .await
         .map_err(|_| StakeError::NodeUnreachable)?;
     order.sort(&mut found.validators);
-    Ok(download("validators", &found.validators, COLUMNS))
+    let share = |row: &ValidatorDetails| {
+        let (own, total) = weight_in(row, &found);
+        percent(own, total).replace(" %", "")
+    };
+    let last: Columns<'_, ValidatorDetails> = &[("share_percent", &share)];
+    Ok(download(
+        "validators",
+        &found.validators,
+        &[COLUMNS, last].concat(),
+    ))
 }
 
 /// The next slots, each with whose it is.
-pub(super) fn turns(found: &ValidatorPage, limit: usize, now: i64, t: &Texts) -> Vec<SlotRow> {
-    let turns = found.turns.iter().take(limit);
-    turns
-        .map(|turn| SlotRow::new(turn, name_of(found, turn.delegate), now, t))
-        .collect()
-}
-
-impl SlotRow {
-    pub(super) fn new(turn: &Turn, name: Option<&str>, now: i64, t: &Texts) -> Self {
-        Self {
-            slot: text::grouped(turn.slot),
-            when: slot_time(i64::from(turn.time), now, t),
-            whose: validator_link(turn.delegate, name),
-        }
-    }
+pub(super) fn turns(turns: &[Turn], limit: usize, explorer: &Views, t: &Texts) -> Vec<SlotRow> {
+    let row = |turn: &Turn| SlotRow {
+        slot: text::grouped(turn.slot),
+        when: slot_time(i64::from(turn.time), explorer.clock.now(), t),
+        whose: validator_link(turn.delegate, &explorer.names),
+    };
+    turns.iter().take(limit).map(row).collect()
 }
 
 /// The share of its slots that a validator has sealed.
@@ -391,15 +367,12 @@ pub(super) fn commission(details: &ValidatorDetails, t: &Texts) -> String {
 }
 
 impl Row {
-    fn of(details: &ValidatorDetails, page: &ValidatorPage, t: &Texts) -> Self {
-        let stake = details.bond_sat.to_sat();
-        let stake = stake.saturating_add(details.delegated_sat.to_sat());
-        let (active, bonded) = (page.totals.active_sat, page.totals.bonded_sat);
-        let (weight, total) = weight(details, &page.engine, active.to_sat(), bonded.to_sat());
+    fn of(details: &ValidatorDetails, page: &ValidatorPage, names: &Names, t: &Texts) -> Self {
+        let (weight, total) = weight_in(details, page);
         let history = details.history.clone().unwrap_or_default();
         Self {
             rank: details.rank,
-            whose: validator_link(details.delegate, details.name.as_deref()),
+            whose: validator_link(details.delegate, names),
             hash: details
                 .name
                 .is_some()
@@ -407,7 +380,7 @@ impl Row {
             standing: standing::badge(details, history.is_online, t),
             commission: commission(details, t),
             annual_yield: rate(details.yield_percent),
-            stake: compact(stake),
+            stake: compact(stake_sat(details)),
             weight: percent(weight, total),
             share: share(weight, total),
             slots: format!(

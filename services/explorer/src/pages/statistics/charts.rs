@@ -12,11 +12,12 @@ use super::chart;
 use crate::pages::frame::failure::{PageQuery, PageResult, page_or_error};
 use crate::pages::frame::html::{self, Html};
 use crate::pages::frame::page::{Page, Visit, respond};
+use crate::pages::frame::parts::duration;
 use crate::pages::frame::period;
 use crate::pages::frame::table::{download, optional, plain};
-use crate::state::Explorer;
 use crate::texts::Texts;
-use crate::views::blocks::series::read_series;
+use crate::views::Views;
+use crate::views::blocks::series::{median_rate, ranges_with_rewards, read_series};
 use crate::views::period::{Period, Span};
 
 /// A row of the table.
@@ -46,7 +47,7 @@ struct ChartsPage {
 
 /// Shows blocks and the mempool over time.
 pub(crate) async fn charts(
-    State(explorer): State<Explorer>,
+    State(explorer): State<Views>,
     visit: Visit,
     PageQuery(span): PageQuery<Span>,
 ) -> Response {
@@ -56,7 +57,7 @@ pub(crate) async fn charts(
 
 /// `GET /charts.csv`.
 pub(crate) async fn table(
-    State(explorer): State<Explorer>,
+    State(explorer): State<Views>,
     visit: Visit,
     PageQuery(span): PageQuery<Span>,
 ) -> Response {
@@ -64,7 +65,7 @@ pub(crate) async fn table(
     page_or_error(&explorer, &visit, outcome)
 }
 
-async fn show(explorer: &Explorer, visit: &Visit, period: Period) -> PageResult {
+async fn show(explorer: &Views, visit: &Visit, period: Period) -> PageResult {
     let (t, now, span) = (visit.language.texts(), explorer.clock.now(), period.name);
     let (block_ranges, samples) = read_series(explorer, period).await?;
     let page = Page::new(explorer, visit, t.charts)
@@ -115,11 +116,7 @@ fn of_blocks(block_ranges: &[BlockRange], t: &Texts) -> Vec<Html> {
         .collect();
     vec![
         chart::line(t.lists.payments, &payments, t, count),
-        line(
-            t.interval_title,
-            |it| it.interval_s,
-            |value| format!("{} s", average(value)),
-        ),
+        line(t.interval_title, |it| it.interval_s, duration),
         line(t.size, |it| Some(it.size), bytes),
         line(t.transactions, |it| Some(it.tx_count), count),
         line(
@@ -127,11 +124,9 @@ fn of_blocks(block_ranges: &[BlockRange], t: &Texts) -> Vec<Html> {
             |it| Some(it.fees_sat),
             |value| html::sats(value.round() as i64),
         ),
-        line(
-            t.median_rate,
-            |it| Some(it.rates[3]),
-            |value| format!("{} sat/vB", text::rate(value)),
-        ),
+        line(t.median_rate, median_rate, |value| {
+            format!("{} sat/vB", text::rate(value))
+        }),
     ]
 }
 
@@ -158,9 +153,7 @@ fn of_mempool(samples: &[MempoolPoint], t: &Texts) -> Vec<Html> {
 impl Row {
     fn of(it: &BlockRange, now: i64, t: &Texts) -> Self {
         let (first, last) = it.bounds;
-        let interval = it
-            .interval_s
-            .map(|seconds| format!("{} s", average(seconds)));
+        let interval = it.interval_s.map(duration);
         Self {
             first: html::height_link(first),
             last: (last > first).then(|| html::height_link(last)),
@@ -170,17 +163,13 @@ impl Row {
             tx_count: average(it.tx_count),
             size: bytes(it.size),
             fees: text::grouped(whole(it.fees_sat.round())),
-            rate: text::rate(it.rates[3]),
+            rate: median_rate(it).map_or_else(|| "–".to_owned(), text::rate),
         }
     }
 }
 
-async fn write_table(explorer: &Explorer, period: Period) -> PageResult {
-    let mut snapshot = explorer.snapshot().await?;
-    let from = snapshot.begin_of_last(period.seconds).await?;
-    let ranges = snapshot.block_ranges(from).await?;
-    let rewards = snapshot.mean_rewards_sat(&ranges).await?;
-    let rows: Vec<(f64, BlockRange)> = rewards.into_iter().zip(ranges).collect();
+async fn write_table(explorer: &Views, period: Period) -> PageResult {
+    let rows = ranges_with_rewards(explorer, period).await?;
     let rounded = |value: f64| format!("{value:.1}");
     Ok(download(
         "charts",
@@ -196,7 +185,9 @@ async fn write_table(explorer: &Explorer, period: Period) -> PageResult {
             ("weight", &|(_, row)| rounded(row.weight)),
             ("fees_sat", &|(_, row)| rounded(row.fees_sat)),
             ("reward_sat", &|(reward_sat, _)| rounded(*reward_sat)),
-            ("median_rate_sat_vb", &|(_, row)| rounded(row.rates[3])),
+            ("median_rate_sat_vb", &|(_, row)| {
+                optional(median_rate(row).map(rounded))
+            }),
             ("first_height", &|(_, row)| plain(row.bounds.0)),
             ("last_height", &|(_, row)| plain(row.bounds.1)),
             ("payments", &|(_, row)| plain(row.payment_count)),

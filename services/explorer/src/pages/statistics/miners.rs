@@ -14,7 +14,7 @@ use crate::pages::frame::parts::omitted;
 use crate::pages::frame::period;
 use crate::pages::frame::table::{coins, download, name_of, optional, plain};
 use crate::pages::transaction::inputs_outputs::script_owner;
-use crate::state::Explorer;
+use crate::views::Views;
 use crate::views::blocks::miner_shares::shares;
 use crate::views::filter::Dates;
 use crate::views::paths::ROWS;
@@ -46,7 +46,7 @@ struct MinersPage {
 
 /// Shows the miners with the most blocks in a period.
 pub(crate) async fn miners(
-    State(explorer): State<Explorer>,
+    State(explorer): State<Views>,
     visit: Visit,
     PageQuery(span): PageQuery<Span>,
     PageQuery(dates): PageQuery<Dates>,
@@ -55,16 +55,13 @@ pub(crate) async fn miners(
     page_or_error(&explorer, &visit, outcome)
 }
 
-async fn show(explorer: &Explorer, visit: &Visit, period: Period, dates: &Dates) -> PageResult {
+async fn show(explorer: &Views, visit: &Visit, period: Period, dates: &Dates) -> PageResult {
     let t = visit.language.texts();
     let (counted, miners) = shares(explorer, period, dates).await?;
     let row = |it: &MinerShare| Row {
         who: script_owner(&it.script, &explorer.names, t),
         blocks: it.blocks,
-        share: format!(
-            "{:.1} %",
-            f64::from(it.blocks) * 100.0 / f64::from(counted.max(1))
-        ),
+        share: format!("{:.1} %", percent(it, counted)),
         width: u64::from(it.blocks) * 100 / u64::from(counted.max(1)),
         empty: it.empty,
         fees: html::amount(it.fees_sat),
@@ -88,14 +85,14 @@ async fn show(explorer: &Explorer, visit: &Visit, period: Period, dates: &Dates)
 
 /// `GET /miners.csv`.
 pub(crate) async fn table(
-    State(explorer): State<Explorer>,
+    State(explorer): State<Views>,
     visit: Visit,
     PageQuery(span): PageQuery<Span>,
     PageQuery(dates): PageQuery<Dates>,
 ) -> Response {
     let outcome = shares(&explorer, span.period_or_all(), &dates)
         .await
-        .map(|(_, miners)| {
+        .map(|(counted, miners)| {
             let address = |row: &MinerShare| optional(address_of(row.script.as_bytes()));
             download(
                 "miners",
@@ -107,8 +104,15 @@ pub(crate) async fn table(
                     ("empty", &|row| plain(row.empty)),
                     ("fees_btc", &|row| coins(row.fees_sat)),
                     ("last_height", &|row| plain(row.last_height)),
+                    ("share_percent", &|row| {
+                        format!("{:.1}", percent(row, counted))
+                    }),
                 ],
             )
         });
     page_or_error(&explorer, &visit, outcome)
+}
+
+fn percent(miner: &MinerShare, counted: u32) -> f64 {
+    f64::from(miner.blocks) * 100.0 / f64::from(counted.max(1))
 }

@@ -4,18 +4,19 @@ pub(crate) mod transaction;
 pub(crate) mod webhooks;
 
 use askama::Template;
+use axum::extract::State;
 use axum::response::{IntoResponse, Redirect, Response};
 use bytes::Bytes;
-use synod_explorer_index::store::Webhook;
 use synod_service::ApiError;
 
 use self::transaction::Preview;
+use crate::actions::Actions;
+use crate::actions::webhooks::ListedWebhook;
 use crate::pages::frame::failure::{PageResult, page_or_error};
 use crate::pages::frame::form::{FieldError, Form, parse_address, reason};
 use crate::pages::frame::page::{Page, Visit, respond};
-use crate::state::Explorer;
-use crate::state::access::WithRole;
-use crate::views::scripts::address_of;
+use crate::views::Views;
+use crate::views::blocks::last_payout;
 
 /// Blocks that one press of the button mines at most.
 const MAX_BLOCKS: u32 = 100;
@@ -52,12 +53,16 @@ struct DeveloperPage {
     /// The address that the last block paid.
     payout: String,
     /// Empty unless the visitor has signed in.
-    webhooks: Vec<Webhook>,
+    webhooks: Vec<ListedWebhook>,
 }
 
 /// Shows the forms.
-pub(crate) async fn developer(WithRole(explorer): WithRole, visit: Visit) -> Response {
-    let outcome = show(&explorer, &visit, Posted::default()).await;
+pub(crate) async fn developer(
+    State(explorer): State<Views>,
+    actions: Actions,
+    visit: Visit,
+) -> Response {
+    let outcome = show(&explorer, &actions, &visit, Posted::default()).await;
     page_or_error(&explorer, &visit, outcome)
 }
 
@@ -66,19 +71,13 @@ pub(crate) async fn form() -> Redirect {
     Redirect::to("/developer")
 }
 
-async fn show(explorer: &Explorer, visit: &Visit, posted: Posted) -> PageResult {
+async fn show(explorer: &Views, actions: &Actions, visit: &Visit, posted: Posted) -> PageResult {
     let t = visit.language.texts();
     let webhooks = match visit.is_signed_in {
-        true => crate::actions::webhooks::all(explorer).await?,
+        true => actions.webhooks().await?,
         false => Vec::new(),
     };
-    let mut snapshot = explorer.snapshot().await?;
-    let tip = snapshot
-        .reader
-        .block_transactions(snapshot.tip.height, 0, 1)
-        .await?;
-    let mut outputs = tip.iter().flat_map(|it| it.transaction.outputs());
-    let payout = outputs.find_map(|it| address_of(it.script_pubkey.as_bytes()));
+    let payout = last_payout(explorer).await?;
     let mut frame = visit.clone();
     // The address of a sent form is no page to come back to.
     "/developer".clone_into(&mut frame.path);
@@ -88,7 +87,7 @@ async fn show(explorer: &Explorer, visit: &Visit, posted: Posted) -> PageResult 
         preview: posted.preview,
         is_acceptable: posted.is_acceptable,
         new_secret: posted.new_secret,
-        can_mine: explorer.may_edit() && explorer.follower.can_mine(),
+        can_mine: visit.may_edit() && explorer.can_mine(),
         payout: payout.unwrap_or_default(),
         webhooks,
     };
@@ -96,25 +95,31 @@ async fn show(explorer: &Explorer, visit: &Visit, posted: Posted) -> PageResult 
 }
 
 /// `POST /developer/mine`: has the node mine blocks, and leads to the last one.
-pub(crate) async fn mine(WithRole(explorer): WithRole, visit: Visit, body: Bytes) -> Response {
+pub(crate) async fn mine(
+    State(explorer): State<Views>,
+    actions: Actions,
+    visit: Visit,
+    body: Bytes,
+) -> Response {
     let form = Form::parse(&body);
-    let outcome = match mine_blocks(&explorer, &visit, &form).await {
+    let outcome = match mine_blocks(&explorer, &actions, &visit, &form).await {
         Ok(path) => return Redirect::to(&path).into_response(),
-        Err(error) => show(&explorer, &visit, Posted::refused(form, error)).await,
+        Err(error) => show(&explorer, &actions, &visit, Posted::refused(form, error)).await,
     };
     page_or_error(&explorer, &visit, outcome)
 }
 
 async fn mine_blocks(
-    explorer: &Explorer,
+    explorer: &Views,
+    actions: &Actions,
     visit: &Visit,
     form: &Form,
 ) -> Result<String, FieldError> {
     let t = visit.language.texts();
-    if !explorer.follower.can_mine() {
+    if !explorer.can_mine() {
         return Err(FieldError::new("blocks", t.mining_off));
     }
-    if !explorer.may_edit() {
+    if !visit.may_edit() {
         return Err(FieldError::new("blocks", t.forms.signed_out));
     }
     form.check_secrets(&["blocks", "payout"], t)?;
@@ -123,7 +128,7 @@ async fn mine_blocks(
         return Err(FieldError::new("blocks", t.mining_count));
     }
     parse_address("payout", form.text("payout"), t)?;
-    let mined = explorer.node.mine(count, form.text("payout")).await;
+    let mined = actions.mine(count, form.text("payout")).await;
     let blocks = mined.map_err(|error| {
         let error = ApiError::from(error);
         FieldError::new("blocks", reason(error.problem(), visit.language))

@@ -12,14 +12,15 @@ use synod_explorer_index::text;
 use synod_primitives::Txid;
 use synod_service::Token;
 
-use crate::actions::faucet::request_coins;
+use crate::actions::Actions;
 use crate::pages::frame::failure::{PageQuery, not_found_page, page_or_error};
 use crate::pages::frame::form::{FieldError, Form, parse_address, reason};
 use crate::pages::frame::html::{self, Html};
 use crate::pages::frame::page::{Page, Visit, respond};
-use crate::state::Explorer;
 use crate::state::faucet::dust_limit_sat;
 use crate::texts::Texts;
+use crate::views::Views;
+use crate::views::transactions::is_current;
 
 /// What the field holds at first, in coins.
 const DEFAULT_AMOUNT: &str = "1";
@@ -47,7 +48,7 @@ pub(crate) struct FormQuery {
 
 /// Shows the form, and above it the payment that was just made.
 pub(crate) async fn form(
-    State(explorer): State<Explorer>,
+    State(explorer): State<Views>,
     visit: Visit,
     PageQuery(query): PageQuery<FormQuery>,
 ) -> Response {
@@ -56,10 +57,9 @@ pub(crate) async fn form(
         return show(&explorer, &visit, StatusCode::OK, &form, None);
     };
     let outcome = async {
-        let status = explorer.snapshot().await?.tx_status(txid).await?;
-        Ok(match status {
-            Some(_) => show(&explorer, &visit, StatusCode::OK, &form, Some(txid)),
-            None => show(&explorer, &visit, StatusCode::NOT_FOUND, &form, None),
+        Ok(match is_current(&explorer, txid).await? {
+            true => show(&explorer, &visit, StatusCode::OK, &form, Some(txid)),
+            false => show(&explorer, &visit, StatusCode::NOT_FOUND, &form, None),
         })
     };
     page_or_error(&explorer, &visit, outcome.await)
@@ -71,12 +71,17 @@ pub(crate) async fn back() -> Redirect {
 }
 
 /// Has the faucet pay, and leads to a page that shows the payment: loading that again pays nothing.
-pub(crate) async fn send(State(explorer): State<Explorer>, visit: Visit, body: Bytes) -> Response {
+pub(crate) async fn send(
+    State(explorer): State<Views>,
+    actions: Actions,
+    visit: Visit,
+    body: Bytes,
+) -> Response {
     let (form, t) = (Form::parse(&body), visit.language.texts());
-    let Some(faucet) = &explorer.faucet else {
+    let Some(most) = explorer.faucet_limit() else {
         return not_found_page(&explorer, &visit, t.faucet, t.faucet_off);
     };
-    let (address, amount) = match payment(&form, faucet.max_amount(), t) {
+    let (address, amount) = match payment(&form, most, t) {
         Ok(payment) => payment,
         Err(error) => {
             let status = StatusCode::UNPROCESSABLE_ENTITY;
@@ -84,7 +89,10 @@ pub(crate) async fn send(State(explorer): State<Explorer>, visit: Visit, body: B
         }
     };
     let key = form.request_key();
-    match request_coins(&explorer, &address, amount, key.as_deref()).await {
+    match actions
+        .request_coins(&address, amount, key.as_deref())
+        .await
+    {
         Ok(txid) => Redirect::to(&t.with_language(&format!("/faucet?sent={txid}"))).into_response(),
         Err(error) => {
             let refusal = FieldError::new("amount", reason(error.problem(), visit.language));
@@ -127,14 +135,14 @@ fn payment(form: &Form, most: AmountSat, t: &Texts) -> Result<(String, AmountSat
 }
 
 fn show(
-    explorer: &Explorer,
+    explorer: &Views,
     visit: &Visit,
     status: StatusCode,
     form: &Form,
     sent: Option<Txid>,
 ) -> Response {
     let t = visit.language.texts();
-    let Some(faucet) = &explorer.faucet else {
+    let Some(most) = explorer.faucet_limit() else {
         return not_found_page(explorer, visit, t.faucet, t.faucet_off);
     };
     let fresh = match Token::generate() {
@@ -152,7 +160,7 @@ fn show(
         // Correctness: a refused request may have been undecided, so its repetition has the same key.
         key: form.kept_or("key", fresh.reveal()),
         amount: form.kept_or("amount", DEFAULT_AMOUNT),
-        most: text::coins(faucet.max_amount().to_sat().cast_signed()),
+        most: text::coins(most.to_sat().cast_signed()),
         sent: sent.map(|txid| html::link("tx", &txid.to_string())),
         is_unknown: status == StatusCode::NOT_FOUND && !form.is_refused(),
     };

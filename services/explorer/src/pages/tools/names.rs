@@ -1,6 +1,7 @@
 //! `GET /names` and its forms: the names of addresses, transactions and keys.
 
 use askama::Template;
+use axum::extract::State;
 use axum::http::header;
 use axum::response::{IntoResponse, Redirect, Response};
 use bytes::Bytes;
@@ -8,17 +9,18 @@ use serde::Deserialize;
 use synod_explorer_index::names;
 use synod_explorer_index::store::NamedRef;
 
-use crate::actions::names::keep;
+use crate::actions::Actions;
 use crate::pages::frame::failure::PageQuery;
 use crate::pages::frame::form::{FieldError, Form, parse_address, reason};
 use crate::pages::frame::html::{self, Html};
 use crate::pages::frame::page::{Page, Visit, respond};
 use crate::pages::frame::preferences::is_own_path;
 use crate::pages::frame::table::{download, untrusted};
-use crate::state::Explorer;
-use crate::state::access::WithRole;
 use crate::texts::Texts;
-use crate::views::paths::{ROWS, encode};
+use crate::views::Views;
+use crate::views::names::has_valid_subject;
+use crate::views::paging::Part;
+use crate::views::paths::encode;
 
 /// Which part of the list is asked for.
 #[derive(Deserialize)]
@@ -58,18 +60,17 @@ pub(crate) fn link_to(name: &NamedRef, t: &Texts) -> (&'static str, Html) {
 
 /// Lists the names.
 pub(crate) async fn names(
-    WithRole(explorer): WithRole,
+    State(explorer): State<Views>,
     visit: Visit,
     PageQuery(start): PageQuery<ListStart>,
 ) -> Response {
     show(&explorer, &visit, start.from, Form::default())
 }
 
-fn show(explorer: &Explorer, visit: &Visit, from: usize, form: Form) -> Response {
+fn show(explorer: &Views, visit: &Visit, from: usize, form: Form) -> Response {
     let t = visit.language.texts();
     let all = explorer.names.list();
-    let from = from.min(all.len().saturating_sub(1)) / ROWS * ROWS;
-    let end = (from + ROWS).min(all.len());
+    let part = Part::with(from, all.len());
     let row = |it: &NamedRef| {
         let (kind, link) = link_to(it, t);
         let name = it.name.clone();
@@ -81,17 +82,22 @@ fn show(explorer: &Explorer, visit: &Visit, from: usize, form: Form) -> Response
     let status = form.status();
     let page = NamesPage {
         page: Page::new(explorer, &frame, t.names).api("/v1/names".to_owned()),
-        is_editable: explorer.may_edit(),
+        is_editable: visit.may_edit(),
         form,
-        rows: all[from..end].iter().map(row).collect(),
-        earlier: (from > 0).then(|| href(from - ROWS)),
-        later: (end < all.len()).then(|| href(end)),
+        rows: all[part.rows()].iter().map(row).collect(),
+        earlier: part.earlier().map(href),
+        later: part.later().map(href),
     };
     respond(status, &page)
 }
 
 /// `POST /names`: sets one name, or those of a file of labels.
-pub(crate) async fn give(WithRole(explorer): WithRole, visit: Visit, body: Bytes) -> Response {
+pub(crate) async fn give(
+    State(explorer): State<Views>,
+    actions: Actions,
+    visit: Visit,
+    body: Bytes,
+) -> Response {
     let (form, t) = (Form::parse(&body), visit.language.texts());
     let field = if form.text("labels").is_empty() {
         "name"
@@ -99,8 +105,9 @@ pub(crate) async fn give(WithRole(explorer): WithRole, visit: Visit, body: Bytes
         "labels"
     };
     let kept = match read(&form, t) {
-        _ if !explorer.may_edit() => Err(FieldError::new(field, t.forms.read_only)),
-        Ok(names) => keep(&explorer, names)
+        _ if !visit.may_edit() => Err(FieldError::new(field, t.forms.read_only)),
+        Ok(names) => actions
+            .give_names(names)
             .await
             .map_err(|error| FieldError::new(field, reason(error.problem(), visit.language))),
         Err(error) => Err(error),
@@ -119,14 +126,17 @@ fn read(form: &Form, t: &Texts) -> Result<Vec<NamedRef>, FieldError> {
     form.check_secrets(&["ref", "name", "labels"], t)?;
     let labels = form.text("labels");
     if !labels.is_empty() {
-        return names::parse(labels).map_err(|_| {
-            let faults = labels.lines().map(|line| names::parse(line).is_err());
-            let line = faults.take_while(|is_bad| !is_bad).count() + 1;
-            FieldError::new(
-                "labels",
-                t.forms.bad_labels.replace("{line}", &line.to_string()),
-            )
-        });
+        let mut all = Vec::new();
+        for (line, text) in (1_usize..).zip(labels.lines()) {
+            let refused =
+                |why: &str| FieldError::new("labels", why.replace("{line}", &line.to_string()));
+            let found = names::parse(text).map_err(|_| refused(t.forms.bad_labels))?;
+            if !found.iter().all(has_valid_subject) {
+                return Err(refused(t.forms.bad_label_subject));
+            }
+            all.extend(found);
+        }
+        return Ok(all);
     }
     let (reference, name) = (form.text("ref"), form.text("name"));
     let refused = || FieldError::new("ref", t.forms.bad_reference);
@@ -134,16 +144,14 @@ fn read(form: &Form, t: &Texts) -> Result<Vec<NamedRef>, FieldError> {
         "" => kind_of(reference),
         kind => kind,
     };
-    // A page sends the kind with its own subject. An empty name removes one, whatever it was given to.
-    if form.text("kind").is_empty() && kind == "addr" && !name.is_empty() {
-        if reference.bytes().all(|it| it.is_ascii_hexdigit()) {
-            return Err(refused());
-        }
+    let named = names::named(kind, reference, name).ok_or_else(refused)?;
+    if has_valid_subject(&named) {
+        return Ok(vec![named]);
+    }
+    if !reference.bytes().all(|it| it.is_ascii_hexdigit()) {
         parse_address("ref", reference, t)?;
     }
-    Ok(vec![
-        names::named(kind, reference, name).ok_or_else(refused)?,
-    ])
+    Err(refused())
 }
 
 /// Distinguishes ids and keys from addresses by their form.
@@ -157,7 +165,7 @@ fn kind_of(reference: &str) -> &'static str {
 }
 
 /// `GET /names.jsonl`: all names as labels, for wallets and other explorers.
-pub(crate) async fn file(WithRole(explorer): WithRole) -> Response {
+pub(crate) async fn file(State(explorer): State<Views>) -> Response {
     let headers = [
         (header::CONTENT_TYPE, "application/jsonl"),
         (
@@ -170,7 +178,7 @@ pub(crate) async fn file(WithRole(explorer): WithRole) -> Response {
 }
 
 /// `GET /names.csv`: all names as a table.
-pub(crate) async fn table(WithRole(explorer): WithRole) -> Response {
+pub(crate) async fn table(State(explorer): State<Views>) -> Response {
     download(
         "names",
         &explorer.names.list(),

@@ -1,24 +1,21 @@
 //! `POST` and `DELETE /network/session`: signing in and out, for all forms.
 
-use axum::extract::{Request, State};
+use axum::extract::Request;
 use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::Response;
 use synod_service::ApiError;
 
-use crate::state::Explorer;
+use crate::actions::Actions;
 
 /// Responds with the token of a new session.
-pub(crate) async fn sign_in(
-    State(explorer): State<Explorer>,
-    headers: HeaderMap,
-) -> Result<String, ApiError> {
-    Ok(explorer.sign_in(&headers)?.reveal().to_owned())
+pub(crate) async fn sign_in(actions: Actions, headers: HeaderMap) -> Result<String, ApiError> {
+    Ok(actions.sign_in(&headers)?.reveal().to_owned())
 }
 
 /// Revokes the request's session.
-pub(crate) async fn sign_out(State(explorer): State<Explorer>, headers: HeaderMap) -> StatusCode {
-    explorer.sessions.close(&headers);
+pub(crate) async fn sign_out(actions: Actions, headers: HeaderMap) -> StatusCode {
+    actions.sign_out(&headers);
     StatusCode::NO_CONTENT
 }
 

@@ -1,11 +1,11 @@
 //! Conflicting transactions: replacements and double spends.
 
-use synod_explorer_index::explore::{Conflict, ExploreError, TxStatus, TxView};
-use synod_explorer_index::snapshot::Snapshot;
+use synod_explorer_index::explore::{Conflict, TxStatus};
 use synod_explorer_index::text;
 
 use crate::pages::frame::html::{self, Html};
 use crate::texts::Texts;
+use crate::views::transactions::page::TransactionView;
 use crate::views::transactions::replacement;
 
 /// One of them, in the order of time.
@@ -26,23 +26,17 @@ pub(crate) struct Conflicts {
 }
 
 impl Conflicts {
-    pub(crate) async fn of(
-        snapshot: &mut Snapshot,
-        view: &TxView,
-        now: i64,
-        t: &Texts,
-    ) -> Result<Self, ExploreError> {
+    pub(crate) fn of(found: &TransactionView, now: i64, t: &Texts) -> Self {
+        let (view, rivals) = (&found.tx.view, &found.rivals);
         let txid = view.transaction.txid();
-        let rivals = snapshot.rivals(view).await?;
         let next = |index: usize| rivals.get(index + 1);
         let link = |txid: synod_primitives::Txid| html::link("tx", &txid.to_string());
-        let fate = match (view.status, replacement(view, &rivals)) {
+        let fate = match (view.status, replacement(view, rivals)) {
             (TxStatus::Confirmed { .. } | TxStatus::Mempool { .. }, _) => None,
             (_, Some(by)) => Some(html::sentence(t.state_replaced, &[("by", link(by))])),
-            (_, None) => {
-                let parent = snapshot.lost_parent(view).await?;
-                parent.map(|by| html::sentence(t.state_dropped_with, &[("by", link(by))]))
-            }
+            (_, None) => found
+                .lost_parent
+                .map(|by| html::sentence(t.state_dropped_with, &[("by", link(by))])),
         };
         let if_known =
             |rival: &Conflict, text: String| match rival.txid != txid || view.has_known_fee() {
@@ -63,7 +57,7 @@ impl Conflicts {
             0 | 1 => Vec::new(),
             _ => rows.collect(),
         };
-        Ok(Self { rows, fate })
+        Self { rows, fate }
     }
 }
 

@@ -12,8 +12,8 @@ use synod_seal::{StakeKind, StakeProgram};
 use super::signers;
 use crate::pages::frame::html::{self, Html};
 use crate::pages::frame::parts::{Fact, fact, mono, rich};
-use crate::state::Explorer;
 use crate::texts::Texts;
+use crate::views::Views;
 use crate::views::paths::{ROWS, end_path, output_path};
 use crate::views::scripts::{address_of, inner_scripts};
 use crate::views::transactions::references;
@@ -52,7 +52,7 @@ pub(crate) struct InputItem {
 
 impl InputItem {
     /// The inputs of a page, from one of them on.
-    pub(crate) fn list(view: &TxView, first: usize, explorer: &Explorer, t: &Texts) -> Vec<Self> {
+    pub(crate) fn list(view: &TxView, first: usize, explorer: &Views, t: &Texts) -> Vec<Self> {
         let inputs = view
             .transaction
             .inputs()
@@ -101,7 +101,7 @@ fn input_facts(
     input: &TxIn,
     prevout: Option<&TxOut>,
     is_coinbase: bool,
-    explorer: &Explorer,
+    explorer: &Views,
     t: &Texts,
 ) -> Vec<Fact> {
     let signers = prevout.map(|it| signers::facts(input, it.script_pubkey.as_bytes(), t));
@@ -161,7 +161,7 @@ impl OutputItem {
         view: &TxView,
         spends: &[Option<Outspend>],
         first: usize,
-        explorer: &Explorer,
+        explorer: &Views,
         t: &Texts,
     ) -> Vec<Self> {
         let mut references = references(&view.transaction);
@@ -197,7 +197,7 @@ impl OutputItem {
 pub(crate) fn holder(
     output: &TxOut,
     is_coinbase: Option<bool>,
-    explorer: &Explorer,
+    explorer: &Views,
     t: &Texts,
 ) -> Html {
     crate::pages::stake::operation::name_output(output, is_coinbase, explorer, t)
@@ -205,11 +205,8 @@ pub(crate) fn holder(
 }
 
 /// Names the type of a locking script, and for stake its validator. Without stake rules such a script means nothing.
-pub(crate) fn type_facts(script: &[u8], explorer: &Explorer, t: &Texts) -> Vec<Fact> {
-    let has_stake = explorer
-        .follower
-        .network()
-        .is_some_and(|it| it.has_validators());
+pub(crate) fn type_facts(script: &[u8], explorer: &Views, t: &Texts) -> Vec<Fact> {
+    let has_stake = explorer.network().is_some_and(|it| it.has_validators());
     let Some(program) = StakeProgram::of_script(script).filter(|_| has_stake) else {
         return vec![fact(t.script_type, text::script_kind(script))];
     };
@@ -220,7 +217,7 @@ pub(crate) fn type_facts(script: &[u8], explorer: &Explorer, t: &Texts) -> Vec<F
     let stake = if program.delegate.is_key() {
         html::labeled(
             words,
-            crate::pages::stake::delegate_link(program.delegate, &explorer.names),
+            crate::pages::stake::validator_link(program.delegate, &explorer.names),
         )
     } else {
         html::text(t.stake_reward)

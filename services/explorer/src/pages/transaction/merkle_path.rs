@@ -1,13 +1,12 @@
 //! The path from a transaction to the Merkle root in its block's header.
 
 use askama::Template;
-use synod_explorer_index::explore::{ExploreError, TxView};
-use synod_explorer_index::snapshot::Snapshot;
 use synod_explorer_index::text;
 use synod_primitives::{BlockHash, Txid, merkle};
 
 use crate::pages::frame::html::{self, Html};
 use crate::texts::Texts;
+use crate::views::transactions::page::TransactionView;
 
 /// One of the two hashes of a row, written as transaction ids are.
 struct Node {
@@ -30,21 +29,14 @@ struct MerklePath<'a> {
 }
 
 /// Draws the path of a confirmed transaction; nothing for any other.
-pub(crate) async fn draw(
-    snapshot: &mut Snapshot,
-    view: &TxView,
-    t: &Texts,
-) -> Result<Html, ExploreError> {
-    let Some(proof) = snapshot.branch_proof(view).await? else {
-        return Ok(Html::default());
-    };
-    let Some(block) = snapshot.reader.block_at(proof.height).await? else {
-        return Ok(Html::default());
+pub(crate) fn draw(found: &TransactionView, t: &Texts) -> Html {
+    let Some((proof, block)) = &found.inclusion else {
+        return Html::default();
     };
     let (position, count) = (proof.position as usize, block.tx_count as usize);
-    let mut hash = view.transaction.txid();
+    let mut hash = found.tx.view.transaction.txid();
     let mut rows = Vec::new();
-    for (level, sibling) in proof.branch.into_iter().enumerate() {
+    for (level, sibling) in proof.branch.iter().copied().enumerate() {
         let index = position >> level;
         let label = match level {
             0 => t.explain.path_start,
@@ -60,14 +52,14 @@ pub(crate) async fn draw(
         hash = Txid::from_bytes(parent);
     }
     let height = html::text(&text::grouped(block.height.into()));
-    Ok(Html::of(&MerklePath {
+    Html::of(&MerklePath {
         t,
         position,
         rows,
         root: hash,
         block: block.hash,
         place: html::sentence(t.explain.path_header, &[("height", height)]),
-    }))
+    })
 }
 
 impl Node {

@@ -10,8 +10,8 @@ use super::inputs_outputs::holder;
 use super::summary;
 use crate::pages::frame::html::{self, Html};
 use crate::pages::records::describe_write;
-use crate::state::Explorer;
 use crate::texts::Texts;
+use crate::views::Views;
 use crate::views::transactions::counterparties::change_and_paid;
 use crate::views::transactions::{references, timestamp_hash};
 
@@ -49,7 +49,7 @@ pub(crate) fn is_gone(view: &TxView) -> bool {
 }
 
 /// Lists the indexes of the spendable outputs from the largest, each with whether it is known to be change; those come last.
-fn spendable(view: &TxView, explorer: &Explorer) -> Vec<(bool, usize)> {
+fn spendable(view: &TxView, explorer: &Views) -> Vec<(bool, usize)> {
     let (change, _) = change_and_paid(view, &explorer.names);
     let mut change = change.into_iter().peekable();
     let mut found: Vec<_> = (view.transaction.outputs().iter().enumerate())
@@ -65,7 +65,7 @@ pub(crate) fn draw(
     view: &TxView,
     settlement: &Settlement,
     progress: Html,
-    explorer: &Explorer,
+    explorer: &Views,
     t: &Texts,
 ) -> Html {
     let (mut outputs, is_coinbase) = (spendable(view, explorer), view.transaction.is_coinbase());
@@ -73,15 +73,17 @@ pub(crate) fn draw(
     let is_short = |vout: usize| {
         settlement.outputs[vout].amount_sat < view.transaction.outputs()[vout].value.sat()
     };
+    let references = references(&view.transaction);
     outputs.sort_by_key(|&(is_change, vout)| {
         let is_unpaid = settlement.outputs[vout].status == SettlementStatus::Unpaid;
         (
             is_change,
             is_unpaid == fate.went_to_fee,
             fate.is_double_spend() && !is_short(vout),
+            !references.contains_key(&vout),
         )
     });
-    let references = references(&view.transaction);
+
     let line = |&(is_change, vout): &(bool, usize)| {
         let output = &view.transaction.outputs()[vout];
         Line {
@@ -107,7 +109,7 @@ pub(crate) fn draw(
         is_timestamp: timestamp_hash(view).is_some(),
         sender: match summary::coinbase_label(view, t) {
             Some(label) => Some(html::text(label)),
-            None => summary::sender(view, &explorer.names, t),
+            None => summary::sender(view, explorer, t),
         },
         lines: outputs.iter().take(MAX_LINES).map(line).collect(),
         omitted: outputs.len().saturating_sub(MAX_LINES),
@@ -127,7 +129,7 @@ pub(crate) struct Fate {
 }
 
 impl Fate {
-    pub(crate) fn of(view: &TxView, settlement: &Settlement, explorer: &Explorer) -> Self {
+    pub(crate) fn of(view: &TxView, settlement: &Settlement, explorer: &Views) -> Self {
         let (mut fate, mut unpaid_sat) = (Self::default(), 0);
         for (_, vout) in spendable(view, explorer)
             .into_iter()
@@ -177,12 +179,7 @@ pub(crate) fn outcome(output: &OutputSettlement, fate: Fate, t: &Texts) -> Html 
 }
 
 /// The badge of a transaction that is gone. It never says "paid": a reduced output may be change or a cheated recipient.
-pub(crate) fn overall(
-    view: &TxView,
-    settlement: &Settlement,
-    explorer: &Explorer,
-    t: &Texts,
-) -> Html {
+pub(crate) fn overall(view: &TxView, settlement: &Settlement, explorer: &Views, t: &Texts) -> Html {
     if !settlement.is_replaced {
         return html::badge("stale", t.not_paid);
     }

@@ -3,14 +3,13 @@
 use std::sync::Arc;
 
 use askama::Template;
-use synod_explorer_index::explore::TxView;
 use synod_explorer_index::pool::PoolEntry;
-use synod_explorer_index::snapshot::Snapshot;
 use synod_explorer_index::text;
 
 use crate::pages::frame::html::{self, Html};
 use crate::pages::frame::parts::level;
 use crate::texts::Texts;
+use crate::views::transactions::page;
 
 /// Relatives of each side in the picture; the table has all.
 const MAX_SHOWN: usize = 6;
@@ -51,15 +50,8 @@ struct Family {
 }
 
 impl Relatives {
-    /// Finds the relatives of a transaction in the mempool; nothing where it has none.
-    pub(crate) fn of(snapshot: &Snapshot, view: &TxView, t: &Texts) -> Option<Self> {
-        let (pool, txid) = (&snapshot.pool, view.transaction.txid());
-        let (parents, children) = (pool.ancestors(txid), pool.descendants(txid));
-        if parents.is_empty() && children.is_empty() {
-            return None;
-        }
-        let own = pool.get(&txid)?;
-        let rate = pool.projection().place_of(&txid).map_or(0.0, |it| it.rate);
+    pub(crate) fn of(family: &page::Family, t: &Texts) -> Self {
+        let (parents, children) = (&family.ancestors, &family.descendants);
         let rows = |kind, entries: &[Arc<PoolEntry>]| {
             let rows = entries.iter().map(|entry| RelativeRow {
                 kind,
@@ -69,13 +61,13 @@ impl Relatives {
             });
             rows.collect::<Vec<_>>()
         };
-        let mut list = rows(t.ancestor, &parents);
-        list.extend(rows(t.descendant, &children));
-        Some(Self {
-            picture: draw(&parents, own, &children),
-            effective: format!("{} sat/vB", text::rate(rate)),
+        let mut list = rows(t.ancestor, parents);
+        list.extend(rows(t.descendant, children));
+        Self {
+            picture: draw(parents, &family.own, children),
+            effective: format!("{} sat/vB", text::rate(family.effective_rate)),
             rows: list,
-        })
+        }
     }
 }
 

@@ -7,10 +7,9 @@
 use std::collections::HashSet;
 use std::sync::Arc;
 
-use synod_explorer_index::explore::{NamedWallet, TxStatus, TxView};
+use synod_explorer_index::explore::{NamedWallet, TxView};
 use synod_explorer_index::names::Names;
 use synod_explorer_index::reward::{Origin, Reward};
-use synod_explorer_index::snapshot::Snapshot;
 use synod_explorer_index::text;
 use synod_primitives::TxOut;
 
@@ -18,85 +17,47 @@ use super::inputs_outputs::{owner, script_owner};
 use crate::pages::frame::html::{self, Html};
 use crate::pages::records::describe_write;
 use crate::pages::stake::operation;
-use crate::state::Explorer;
-use crate::state::consensus_health::ConsensusHealth;
 use crate::texts::Texts;
+use crate::views::Views;
 use crate::views::transactions::counterparties::{change_and_paid, payer, senders};
-use crate::views::transactions::{has_stake, timestamp_hash};
+use crate::views::transactions::{ListedTx, Stage, has_stake, timestamp_hash};
 
-/// What the state of transactions follows from.
-pub(crate) struct Progress<'s> {
-    snapshot: &'s Snapshot,
-    final_height: Option<u32>,
-    health: ConsensusHealth,
-    explorer: &'s Explorer,
-    t: &'static Texts,
+/// Describes a transaction's confirmation status.
+pub(crate) fn state(stage: Stage, t: &Texts) -> Html {
+    match stage {
+        Stage::Final => html::text(t.state_final),
+        Stage::Confirmed(1) => html::text(t.state_one),
+        Stage::Confirmed(depth) => counted(t.state_many, depth.into()),
+        Stage::Projected(0) => html::text(t.state_next_block),
+        Stage::Projected(block) => counted(t.state_in_blocks, block as u64 + 1),
+        Stage::Waiting => html::text(t.state_waiting),
+        Stage::Halted => html::text(t.state_halted),
+        Stage::Stale => html::text(t.state_stale),
+        Stage::Dropped => html::text(t.state_dropped),
+    }
 }
 
-impl<'s> Progress<'s> {
-    pub(crate) fn of(explorer: &'s Explorer, snapshot: &'s Snapshot, t: &'static Texts) -> Self {
-        Self {
-            snapshot,
-            final_height: snapshot.pool.final_height,
-            health: explorer.consensus_health(),
-            explorer,
-            t,
-        }
+/// The same words; those of a confirmed transaction lead to its block.
+pub(crate) fn linked_state(tx: &ListedTx, t: &Texts) -> Html {
+    match tx.view.number() {
+        Some(number) => html::linked(&format!("/block/{}", number.height()), state(tx.stage, t)),
+        None => state(tx.stage, t),
     }
+}
 
-    /// Describes a transaction's confirmation status.
-    pub(crate) fn words(&self, view: &TxView) -> Html {
-        let t = self.t;
-        match view.status {
-            TxStatus::Confirmed { number, .. } => {
-                let depth = self.snapshot.tip.height.saturating_sub(number.height()) + 1;
-                match (self.final_height, depth) {
-                    (Some(last), _) if number.height() <= last => html::text(t.state_final),
-                    (_, 1) => html::text(t.state_one),
-                    (_, depth) => counted(t.state_many, u64::from(depth)),
-                }
-            }
-            TxStatus::Mempool { .. } if self.health.is_halted() => html::text(t.state_halted),
-            TxStatus::Mempool { .. } if self.health == ConsensusHealth::SettingsDiffer => {
-                html::text(t.state_waiting)
-            }
-            TxStatus::Mempool { .. } => {
-                let projection = self.snapshot.pool.projection();
-                match projection.block_of(&view.transaction.txid()) {
-                    Some(0) => html::text(t.state_next_block),
-                    Some(block) => counted(t.state_in_blocks, block as u64 + 1),
-                    None => html::text(t.state_waiting),
-                }
-            }
-            TxStatus::Stale => html::text(t.state_stale),
-            TxStatus::Left { .. } => html::text(t.state_dropped),
-        }
-    }
-
-    /// The same words; those of a confirmed transaction lead to its block.
-    pub(crate) fn linked_words(&self, view: &TxView) -> Html {
-        match view.status {
-            TxStatus::Confirmed { number, .. } => {
-                html::linked(&format!("/block/{}", number.height()), self.words(view))
-            }
-            _ => self.words(view),
-        }
-    }
-
-    /// The whole sentence, which ends with the confirmation status.
-    pub(crate) fn sentence(&self, view: &TxView, words: Html) -> Html {
-        let values = [
-            ("payment", payment_with_sum(view, self.explorer, self.t)),
-            ("fee", html::text(&html::sats(view.fee_sat))),
-            ("state", words),
-        ];
-        let pattern = if view.transaction.is_coinbase() || !view.has_known_fee() {
-            self.t.in_short_no_fee
-        } else {
-            self.t.in_short
-        };
-        html::sentence(pattern, &values)
-    }
+/// The whole sentence, which ends with the confirmation status.
+pub(crate) fn sentence(view: &TxView, state: Html, explorer: &Views, t: &Texts) -> Html {
+    let values = [
+        ("payment", payment_with_sum(view, explorer, t)),
+        ("fee", html::text(&html::sats(view.fee_sat))),
+        ("state", state),
+    ];
+    let pattern = if view.transaction.is_coinbase() || !view.has_known_fee() {
+        t.in_short_no_fee
+    } else {
+        t.in_short
+    };
+    html::sentence(pattern, &values)
 }
 
 fn counted(pattern: &str, count: u64) -> Html {
@@ -116,7 +77,7 @@ struct Effects<'v> {
 }
 
 impl<'v> Effects<'v> {
-    fn new(view: &'v TxView, explorer: &Explorer, t: &Texts) -> Self {
+    fn new(view: &'v TxView, explorer: &Views, t: &Texts) -> Self {
         let mut operations = match has_stake(explorer) && !view.transaction.is_coinbase() {
             true => operation::describe(view, &explorer.names, t),
             false => Vec::new(),
@@ -241,25 +202,46 @@ pub(crate) fn coinbase_label(view: &TxView, t: &Texts) -> Option<&'static str> {
 }
 
 /// Describes a transaction's stake operations, record writes and timestamp.
-pub(crate) fn operations(view: &TxView, explorer: &Explorer, t: &Texts) -> Vec<Html> {
+pub(crate) fn operations(view: &TxView, explorer: &Views, t: &Texts) -> Vec<Html> {
     Effects::new(view, explorer, t).operations
 }
 
 /// Names the paying wallet, or else the largest sender and the number of others; `None` for a coinbase.
-pub(crate) fn sender(view: &TxView, names: &Names, t: &Texts) -> Option<Html> {
-    if let Some(wallet) = payer(view, names) {
+pub(crate) fn sender(view: &TxView, explorer: &Views, t: &Texts) -> Option<Html> {
+    if let Some(wallet) = payer(view, &explorer.names) {
         return Some(crate::pages::accounts::wallet::link(&wallet.name));
     }
     let senders = senders(view);
-    Some(with_others(
-        script_owner(senders.first()?.script, names, t),
-        senders.len(),
-        t,
-    ))
+    let script = senders.first()?.script;
+    let spent = view
+        .prevouts
+        .iter()
+        .flatten()
+        .find(|it| it.script_pubkey == *script)?;
+    let largest = operation::name_output(spent, None, explorer, t)
+        .unwrap_or_else(|| script_owner(script, &explorer.names, t));
+    Some(with_others(largest, senders.len(), t))
+}
+
+/// Summarizes a transaction for the page of the wallet with these scripts, which knows its own change.
+pub(crate) fn payment_of_wallet(
+    view: &TxView,
+    scripts: &HashSet<&[u8]>,
+    explorer: &Views,
+    t: &Texts,
+) -> Html {
+    let is_own = |output: &TxOut| scripts.contains(output.script_pubkey.as_bytes());
+    let mut effects = Effects::new(view, explorer, t);
+    if view.prevouts.iter().flatten().any(is_own) {
+        effects
+            .change
+            .extend(effects.paid.extract_if(.., |output| is_own(output)));
+    }
+    effects.describe(view, &explorer.names, t)
 }
 
 /// Summarizes a transaction for a list that has a column for the [`sender`].
-pub(crate) fn payment_without_payer(view: &TxView, explorer: &Explorer, t: &Texts) -> Html {
+pub(crate) fn payment_without_payer(view: &TxView, explorer: &Views, t: &Texts) -> Html {
     let effects = Effects {
         payer: None,
         ..Effects::new(view, explorer, t)
@@ -268,12 +250,12 @@ pub(crate) fn payment_without_payer(view: &TxView, explorer: &Explorer, t: &Text
 }
 
 /// Summarizes a transaction's payments, stake operations and record writes.
-pub(crate) fn payment(view: &TxView, explorer: &Explorer, t: &Texts) -> Html {
+pub(crate) fn payment(view: &TxView, explorer: &Views, t: &Texts) -> Html {
     Effects::new(view, explorer, t).describe(view, &explorer.names, t)
 }
 
 /// The same, with the sum where it may have change in it and is not named yet.
-fn payment_with_sum(view: &TxView, explorer: &Explorer, t: &Texts) -> Html {
+fn payment_with_sum(view: &TxView, explorer: &Views, t: &Texts) -> Html {
     let effects = Effects::new(view, explorer, t);
     let payment = effects.describe(view, &explorer.names, t);
     let is_plain = !view.transaction.is_coinbase() && effects.operations.is_empty();

@@ -13,13 +13,15 @@ use crate::pages::frame::failure::{PageQuery, PageResult, not_found_page, page_o
 use crate::pages::frame::page::Visit;
 use crate::pages::frame::references::{ReferenceQuery, cell, columns};
 use crate::pages::frame::table::{Columns, coins, download, name_of, optional, plain, untrusted};
-use crate::state::Explorer;
+use crate::pages::stake::operation::program;
+use crate::views::Views;
 use crate::views::scripts::address_of;
-use crate::views::transactions::{find, references};
+use crate::views::transactions::details::with_spends;
+use crate::views::transactions::{has_stake, references};
 
 /// Offers the inputs or the outputs of a transaction as a table.
 pub(crate) async fn table(
-    State(explorer): State<Explorer>,
+    State(explorer): State<Views>,
     visit: Visit,
     Path((txid, list)): Path<(String, String)>,
     PageQuery(query): PageQuery<ReferenceQuery>,
@@ -29,7 +31,7 @@ pub(crate) async fn table(
 }
 
 async fn render(
-    explorer: &Explorer,
+    explorer: &Views,
     visit: &Visit,
     txid: &str,
     list: &str,
@@ -40,19 +42,12 @@ async fn render(
     let Ok(txid) = txid.parse() else {
         return Ok(missing());
     };
-    let mut snapshot = explorer.snapshot().await?;
-    let dropped = snapshot.reader.last_drop(txid).await?;
-    let Some(view) = find(&mut snapshot, txid, dropped).await? else {
+    let Some((view, spends)) = with_spends(explorer, txid).await? else {
         return Ok(missing());
     };
     match list {
         "inputs.csv" => Ok(inputs(explorer, &view)),
-        "outputs.csv" => Ok(outputs(
-            explorer,
-            &view,
-            &snapshot.outspends(&view).await?,
-            marking,
-        )),
+        "outputs.csv" => Ok(outputs(explorer, &view, &spends, marking)),
         _ => Ok(missing()),
     }
 }
@@ -61,7 +56,14 @@ fn address(output: Option<&TxOut>) -> String {
     optional(output.and_then(|output| address_of(output.script_pubkey.as_bytes())))
 }
 
-fn inputs(explorer: &Explorer, view: &TxView) -> Response {
+/// Returns the owner and the validator of the stake that an output holds.
+fn stake(explorer: &Views, output: Option<&TxOut>) -> (String, String) {
+    let stake = output.and_then(program).filter(|_| has_stake(explorer));
+    let validator = stake.map(|it| it.delegate).filter(|it| it.is_key());
+    (optional(stake.map(|it| it.owner)), optional(validator))
+}
+
+fn inputs(explorer: &Views, view: &TxView) -> Response {
     let inputs = view.transaction.inputs();
     let prevout = |vin: usize| view.prevouts.get(vin)?.as_ref();
     let rows: Vec<usize> = (0..inputs.len()).collect();
@@ -78,12 +80,14 @@ fn inputs(explorer: &Explorer, view: &TxView) -> Response {
                 optional(prevout(vin).map(|output| coins(output.value.sat())))
             }),
             ("sequence", &|&vin| plain(inputs[vin].sequence)),
+            ("stake_owner", &|&vin| stake(explorer, prevout(vin)).0),
+            ("stake_validator", &|&vin| stake(explorer, prevout(vin)).1),
         ],
     )
 }
 
 fn outputs(
-    explorer: &Explorer,
+    explorer: &Views,
     view: &TxView,
     spends: &[Option<Outspend>],
     marking: Option<Marking>,
@@ -113,6 +117,10 @@ fn outputs(
         ("reference", &|vout| {
             optional(cell(references.get(vout).map(Reference::as_str), marking))
         }),
+        ("stake_owner", &|&vout| stake(explorer, outputs.get(vout)).0),
+        ("stake_validator", &|&vout| {
+            stake(explorer, outputs.get(vout)).1
+        }),
     ];
-    download("outputs", &rows, columns(all, marking))
+    download("outputs", &rows, &columns(all, marking))
 }

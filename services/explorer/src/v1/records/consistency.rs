@@ -5,13 +5,12 @@ use std::time::Duration;
 use synod_api::ClientError;
 use synod_api::records::Consistency;
 use synod_explorer_index::explore::{OpenStore, ReadPoint};
-use synod_explorer_index::snapshot::Snapshot;
 use synod_service::ApiError;
 use tokio::time::Instant;
 
-use super::{failed, open, wait_for};
-use crate::state::Explorer;
-use crate::views::records::default_consistency;
+use super::{failed, open};
+use crate::views::Views;
+use crate::views::records::{Records, committed_block, default_consistency, wait_for};
 
 /// How long a linearizable read waits for the index to reach the committed block.
 const INDEX_TIMEOUT: Duration = Duration::from_secs(10);
@@ -34,22 +33,22 @@ synod_service::problems! {
 
 /// Opens a store in a snapshot that has the requested consistency.
 pub(super) async fn open_store(
-    explorer: &Explorer,
+    explorer: &Views,
     name: &str,
     consistency: Option<Consistency>,
-) -> Result<(Snapshot, OpenStore), ApiError> {
+) -> Result<(Records, OpenStore), ApiError> {
     let consistency = consistency.unwrap_or_else(|| default_consistency(explorer));
     let (mut snapshot, committed) = match consistency {
         Consistency::Linearizable => committed(explorer)
             .await
             .map(|(it, height)| (it, Some(height)))?,
-        _ => (explorer.snapshot().await.map_err(failed)?, None),
+        _ => (Records::current(explorer).await.map_err(failed)?, None),
     };
     let point = match consistency {
         Consistency::Latest => ReadPoint::Latest,
-        Consistency::Confirmed => ReadPoint::Height(snapshot.tip.height),
+        Consistency::Confirmed => ReadPoint::Height(snapshot.tip().height),
         Consistency::Final | Consistency::Linearizable => {
-            let Some(height) = snapshot.pool.final_height.max(committed) else {
+            let Some(height) = snapshot.final_height().max(committed) else {
                 check_finality(explorer)?;
                 return Err(ApiError::unavailable("The index has no final block yet."));
             };
@@ -61,8 +60,8 @@ pub(super) async fn open_store(
 }
 
 /// Refuses to read or wait for final state under proof of work.
-pub(super) fn check_finality(explorer: &Explorer) -> Result<(), ApiError> {
-    if explorer.follower.network().is_none_or(|it| it.is_sealed) {
+pub(super) fn check_finality(explorer: &Views) -> Result<(), ApiError> {
+    if explorer.network().is_none_or(|it| it.is_sealed) {
         return Ok(());
     }
     let error = FinalityProblem::Never.error("Under proof of work no block is ever final.");
@@ -70,25 +69,21 @@ pub(super) fn check_finality(explorer: &Explorer) -> Result<(), ApiError> {
 }
 
 /// Takes a snapshot with all blocks that the network had committed before this call; returns the height of the last.
-async fn committed(explorer: &Explorer) -> Result<(Snapshot, u32), ApiError> {
-    let block = explorer.node.committed().await;
+async fn committed(explorer: &Views) -> Result<(Records, u32), ApiError> {
+    let block = committed_block(explorer).await;
     let block = block.map_err(|error| barrier_error(&error))?;
     let deadline = Instant::now() + INDEX_TIMEOUT;
     let mut other_branch = None;
-    while wait_for(explorer, deadline, |view| {
+    while wait_for(explorer, None, deadline, |view| {
         view.tip != other_branch && view.tip.is_some_and(|it| it.height >= block.height)
     })
     .await
     {
-        let mut snapshot = explorer.snapshots.take().await.map_err(failed)?;
-        let has_block = snapshot.tip == block || {
-            let found = snapshot.reader.block_at(block.height).await;
-            found.map_err(failed)?.map(|it| it.hash) == Some(block.hash)
-        };
-        if has_block {
+        let mut snapshot = Records::indexed(explorer).await.map_err(failed)?;
+        if snapshot.has_block(block).await.map_err(failed)? {
             return Ok((snapshot, block.height));
         }
-        other_branch = Some(snapshot.tip);
+        other_branch = Some(snapshot.tip());
     }
     let detail = format!(
         "The index has not reached the committed block {}.",

@@ -8,9 +8,9 @@ use synod_service::{ApiError, Json, Path, Query};
 
 use super::consistency::{BarrierProblem, FinalityProblem, open_store};
 use super::{StoreProblem, check_key, failed};
-use crate::state::Explorer;
 use crate::truncation::{TruncatedHeader, truncated_header};
-use crate::v1::certificates;
+use crate::views::Views;
+use crate::views::certificates;
 
 synod_service::problems! {
     /// Why there is no record or no proof.
@@ -38,13 +38,13 @@ synod_service::problems! {
     ),
 )]
 pub(crate) async fn get(
-    State(explorer): State<Explorer>,
+    State(explorer): State<Views>,
     Path(name): Path<String>,
     Query(query): Query<RecordQuery>,
 ) -> Result<(TruncatedHeader, Json<FullRecord>), ApiError> {
     check_key(&query.key)?;
     let (mut snapshot, store) = open_store(&explorer, &name, query.consistency).await?;
-    let record = snapshot.kv_record(&store, &query.key).await;
+    let record = snapshot.record(&store, &query.key).await;
     let mut record = record.map_err(failed)?.ok_or_else(|| {
         let detail = format!("The store \"{name}\" has no key {:?}.", query.key);
         let error = RecordProblem::NotFound.error(detail);
@@ -56,13 +56,13 @@ pub(crate) async fn get(
     })?;
     let mut changes = Vec::new();
     if query.proof == Some(true) {
-        let proof = snapshot.kv_proof(&record).await.map_err(failed)?;
+        let proof = snapshot.proof(&record).await.map_err(failed)?;
         let mut proof = proof.ok_or_else(|| {
             let error = RecordProblem::Pending
                 .error("The version is not in a block yet, so it has no proof.");
             error.with_hint("Wait for its block, or read with `consistency=confirmed`.")
         })?;
-        let final_height = snapshot.pool.final_height;
+        let final_height = snapshot.final_height();
         drop(snapshot);
         for inclusion in [&mut proof.write, &mut proof.grant] {
             if Some(inclusion.height) <= final_height {
@@ -77,10 +77,7 @@ pub(crate) async fn get(
 }
 
 /// Adds the finality certificate of a block, if the node has one.
-async fn add_certificate(
-    explorer: &Explorer,
-    inclusion: &mut InclusionProof,
-) -> Result<(), ApiError> {
+async fn add_certificate(explorer: &Views, inclusion: &mut InclusionProof) -> Result<(), ApiError> {
     let header = inclusion.header.as_bytes().try_into();
     let block = Header::decode(header.map_err(ApiError::internal)?).block_hash();
     inclusion.finality = certificates::fetch(explorer, block).await?;
@@ -93,7 +90,7 @@ async fn add_certificate(
 
 /// Returns the membership changes below the highest block that a proof has a certificate for.
 async fn member_changes(
-    explorer: &Explorer,
+    explorer: &Views,
     proof: &RecordProof,
 ) -> Result<Vec<DecidedChange>, ApiError> {
     let highest = [&proof.write, &proof.grant]

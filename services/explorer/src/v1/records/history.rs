@@ -6,8 +6,8 @@ use synod_service::{ApiError, Json, Path, Query};
 
 use super::consistency::{BarrierProblem, FinalityProblem, open_store};
 use super::{CursorProblem, StoreProblem, check_key, failed, invalid_cursor, page_limit};
-use crate::state::Explorer;
 use crate::truncation::{TruncatedHeader, truncated_header};
+use crate::views::Views;
 
 /// List the versions of a key
 ///
@@ -27,7 +27,7 @@ use crate::truncation::{TruncatedHeader, truncated_header};
     ),
 )]
 pub(crate) async fn history(
-    State(explorer): State<Explorer>,
+    State(explorer): State<Views>,
     Path(name): Path<String>,
     Query(query): Query<RecordHistoryQuery>,
 ) -> Result<(TruncatedHeader, Json<RecordPage>), ApiError> {
@@ -38,7 +38,7 @@ pub(crate) async fn history(
         .map(|it| it.parse().map_err(|_| invalid_cursor()));
     let before = before.transpose()?;
     let (mut snapshot, store) = open_store(&explorer, &name, query.consistency).await?;
-    let page = snapshot.kv_history(&store, &query.key, before, limit).await;
+    let page = snapshot.history(&store, &query.key, before, limit).await;
     let page = page.map_err(failed)?.ok_or_else(|| {
         let error = CursorProblem::Gone
             .error("The write of the cursor is no longer a version of this key.");

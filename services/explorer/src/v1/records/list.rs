@@ -7,8 +7,8 @@ use synod_service::{ApiError, Json, Path, Query};
 
 use super::consistency::{BarrierProblem, FinalityProblem, open_store};
 use super::{StoreProblem, failed, invalid_cursor, page_limit};
-use crate::state::Explorer;
 use crate::truncation::{TruncatedHeader, truncated_header};
+use crate::views::Views;
 
 /// List keys with their values
 ///
@@ -27,7 +27,7 @@ use crate::truncation::{TruncatedHeader, truncated_header};
     ),
 )]
 pub(crate) async fn list(
-    State(explorer): State<Explorer>,
+    State(explorer): State<Views>,
     Path(name): Path<String>,
     Query(query): Query<RecordListQuery>,
 ) -> Result<(TruncatedHeader, Json<RecordListing>), ApiError> {
@@ -38,10 +38,10 @@ pub(crate) async fn list(
     let after = after.transpose()?;
     let (mut snapshot, store) = open_store(&explorer, &name, query.consistency).await?;
     let page = snapshot
-        .kv_records(&store, &prefix, after.as_deref(), limit)
+        .records(&store, &prefix, after.as_deref(), limit)
         .await
         .map_err(failed)?;
-    let position = snapshot.kv_position(&store).await.map_err(failed)?;
+    let position = snapshot.position(&store).await.map_err(failed)?;
     let listing = RecordListing::new(page, position.to_string());
     Ok((truncated_header(store.has_more_pending()), Json(listing)))
 }

@@ -7,7 +7,8 @@ use synod_service::{ApiError, Json, Path, Query};
 
 use super::consistency::{BarrierProblem, FinalityProblem, open_store};
 use super::{DEFAULT_LIMIT, StoreProblem, failed, invalid_cursor};
-use crate::state::Explorer;
+use crate::views::Views;
+use crate::views::records::Records;
 
 /// List stores
 ///
@@ -21,15 +22,15 @@ use crate::state::Explorer;
     responses((status = 200, description = "A page of stores.", body = RecordStorePage)),
 )]
 pub(crate) async fn list(
-    State(explorer): State<Explorer>,
+    State(explorer): State<Views>,
     Query(query): Query<PageQuery>,
 ) -> Result<Json<RecordStorePage>, ApiError> {
     if let Some(cursor) = &query.cursor {
         synod_records::check_name(cursor).map_err(|_| invalid_cursor())?;
     }
     let after = query.cursor.unwrap_or_default();
-    let mut snapshot = explorer.snapshot().await.map_err(failed)?;
-    let page = snapshot.kv_stores(&after, query.limit.unwrap_or(DEFAULT_LIMIT));
+    let mut snapshot = Records::current(&explorer).await.map_err(failed)?;
+    let page = snapshot.stores(&after, query.limit.unwrap_or(DEFAULT_LIMIT));
     page.await.map(Json).map_err(failed)
 }
 
@@ -48,7 +49,7 @@ pub(crate) async fn list(
     ),
 )]
 pub(crate) async fn get(
-    State(explorer): State<Explorer>,
+    State(explorer): State<Views>,
     Path(name): Path<String>,
     Query(query): Query<StoreQuery>,
 ) -> Result<Json<RecordStore>, ApiError> {

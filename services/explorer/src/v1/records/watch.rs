@@ -5,8 +5,9 @@ use synod_api::records::{RecordChanges, RecordWatchQuery};
 use synod_explorer_index::explore::{ReadPoint, WatchPosition};
 use synod_service::{ApiError, Json, Path, Query};
 
-use super::{CursorProblem, StoreProblem, deadline, failed, invalid, open, wait_for};
-use crate::state::Explorer;
+use super::{CursorProblem, StoreProblem, deadline, failed, invalid, open};
+use crate::views::Views;
+use crate::views::records::{Records, progress, wait_for};
 
 /// Wait for changes of keys
 ///
@@ -25,16 +26,16 @@ use crate::state::Explorer;
     ),
 )]
 pub(crate) async fn watch(
-    State(explorer): State<Explorer>,
+    State(explorer): State<Views>,
     Path(name): Path<String>,
     Query(query): Query<RecordWatchQuery>,
 ) -> Result<Json<RecordChanges>, ApiError> {
     let (prefix, deadline) = (query.prefix.unwrap_or_default(), deadline(query.wait_ms)?);
     let mut after = query.after.as_deref().map(parse).transpose()?;
-    explorer.follower.catch_up().await;
+    explorer.catch_up().await;
     loop {
         // After a restart, the index may not have reached the watcher's block or store yet.
-        let has_caught_up = explorer.follower.has_caught_up();
+        let has_caught_up = explorer.has_caught_up();
         let missing = |error: ApiError| {
             if has_caught_up {
                 error
@@ -42,10 +43,10 @@ pub(crate) async fn watch(
                 ApiError::unavailable("The index has not caught up with the node yet.")
             }
         };
-        let seen = explorer.snapshots.pool().tip;
-        let mut snapshot = explorer.snapshots.take().await.map_err(failed)?;
-        let end = WatchPosition::After(snapshot.tip.hash);
-        let found = snapshot.kv_changes(&name, &prefix, after.unwrap_or(end));
+        let seen = progress(&explorer, None).tip;
+        let mut snapshot = Records::indexed(&explorer).await.map_err(failed)?;
+        let end = WatchPosition::After(snapshot.tip().hash);
+        let found = snapshot.changes(&name, &prefix, after.unwrap_or(end));
         let found = found.await.map_err(failed)?.ok_or_else(|| {
             let error =
                 CursorProblem::Gone.error("This explorer does not know the block of the position.");
@@ -58,7 +59,7 @@ pub(crate) async fn watch(
             .await
             .map_err(missing)?;
         drop(snapshot);
-        if after.is_none() || !wait_for(&explorer, deadline, |view| view.tip != seen).await {
+        if after.is_none() || !wait_for(&explorer, None, deadline, |view| view.tip != seen).await {
             return Ok(Json(found));
         }
         after = Some(end);

@@ -3,14 +3,14 @@
 use axum::extract::State;
 use synod_api::HashHex;
 use synod_api::records::{RecordState, RecordWrite, WriteQuery};
-use synod_explorer_index::pool::PoolView;
 use synod_primitives::Txid;
 use synod_service::{ApiError, Json, Path, Query};
 use tokio::time::Instant;
 
 use super::consistency::{FinalityProblem, check_finality};
-use super::{deadline, failed, wait_for};
-use crate::state::Explorer;
+use super::{deadline, failed};
+use crate::views::Views;
+use crate::views::records::{Records, progress, wait_for};
 
 synod_service::problems! {
     /// Why there is no outcome.
@@ -41,7 +41,7 @@ synod_service::problems! {
     ),
 )]
 pub(crate) async fn get(
-    State(explorer): State<Explorer>,
+    State(explorer): State<Views>,
     Path(id): Path<HashHex>,
     Query(query): Query<WriteQuery>,
 ) -> Result<Json<RecordWrite>, ApiError> {
@@ -54,12 +54,12 @@ pub(crate) async fn get(
     {
         return Ok(Json(write));
     }
-    if explorer.shutdown.is_stopping() {
+    if explorer.is_stopping() {
         let error = ApiError::unavailable("The explorer is shutting down.");
         return Err(error.with_hint("The write may still take effect; request its outcome again."));
     }
-    let mut snapshot = explorer.snapshot().await.map_err(failed)?;
-    let write = snapshot.kv_write(txid).await.map_err(failed)?;
+    let mut snapshot = Records::current(&explorer).await.map_err(failed)?;
+    let write = snapshot.write(txid).await.map_err(failed)?;
     write.map(Json).ok_or_else(|| {
         let detail = format!("The transaction {txid} is not a write in the chain or the mempool.");
         let error = WriteProblem::NotFound.error(detail);
@@ -69,28 +69,27 @@ pub(crate) async fn get(
 
 /// Returns the write once it has reached a state; `None` if it is gone, at the deadline, or at shutdown.
 async fn wait_for_state(
-    explorer: &Explorer,
+    explorer: &Views,
     txid: Txid,
     state: RecordState,
     deadline: Instant,
 ) -> Result<Option<RecordWrite>, ApiError> {
-    let progress = |view: &PoolView| (view.tip, view.final_height, view.get(&txid).is_some());
     let mut was_known = false;
     loop {
-        let seen @ (_, _, is_pending) = progress(&explorer.snapshots.pool());
+        let seen = progress(explorer, Some(txid));
         // Speed: the database is not read while the write waits for its block.
-        if is_pending && state > RecordState::Pending {
+        if seen.is_pending && state > RecordState::Pending {
             was_known = true;
         } else {
-            let mut snapshot = explorer.snapshots.take().await.map_err(failed)?;
-            match snapshot.kv_write(txid).await.map_err(failed)? {
+            let mut snapshot = Records::indexed(explorer).await.map_err(failed)?;
+            match snapshot.write(txid).await.map_err(failed)? {
                 Some(write) if write.state >= state => return Ok(Some(write)),
                 Some(_) => was_known = true,
                 None if was_known => return Ok(None),
                 None => {}
             }
         }
-        if !wait_for(explorer, deadline, |view| progress(view) != seen).await {
+        if !wait_for(explorer, Some(txid), deadline, |now| now != seen).await {
             return Ok(None);
         }
     }

@@ -11,9 +11,9 @@ use super::{
     DEFAULT_LIMIT, DelegatorRewardPage, IncomePage, OwnedStakePage, StakeEventPage, events_of,
     income_of, open,
 };
-use crate::state::Explorer;
 use crate::state::refusal::Refusal;
 use crate::v1::stake::StakeProblem;
+use crate::views::Views;
 use crate::views::filter::{Dates, Renamed};
 use crate::views::stake::{History, OwnerReport};
 
@@ -26,7 +26,7 @@ use crate::views::stake::{History, OwnerReport};
     responses((status = 200, description = "The owner.", body = OwnerReport), StakeProblem),
 )]
 pub(crate) async fn show(
-    State(explorer): State<Explorer>,
+    State(explorer): State<Views>,
     Path(owner): Path<KeyHashHex>,
     Query(dates): Query<Dates>,
 ) -> Result<Json<OwnerReport>, ApiError> {
@@ -42,13 +42,13 @@ pub(crate) async fn show(
     responses((status = 200, description = "A page of the list.", body = OwnedStakePage), StakeProblem, CursorGone),
 )]
 pub(crate) async fn outputs(
-    State(explorer): State<Explorer>,
+    State(explorer): State<Views>,
     Path(owner): Path<KeyHashHex>,
     Query(query): Query<PageQuery>,
 ) -> Result<Json<Paged<OwnedStakePage>>, ApiError> {
     let mut history = History::open(&explorer).await?;
-    let reader = &mut history.snapshot.reader;
-    let found = reader.owned_stake(owner, history.terms).await;
+
+    let found = history.outputs(owner).await;
     let all = found.map_err(Refusal::from)?;
     let page = query.select(all, DEFAULT_LIMIT, |output| (output.txid, output.vout))?;
     Ok(Json(page.into_body(|items| OwnedStakePage { items })))
@@ -63,16 +63,14 @@ pub(crate) async fn outputs(
     responses((status = 200, description = "A page of the list.", body = DelegatorRewardPage), StakeProblem),
 )]
 pub(crate) async fn rewards(
-    State(explorer): State<Explorer>,
+    State(explorer): State<Views>,
     Path(owner): Path<KeyHashHex>,
     Query(dates): Query<Dates>,
     Query(query): Query<PageQuery>,
 ) -> Result<Json<Paged<DelegatorRewardPage>>, ApiError> {
     let (mut history, window) = open(&explorer, &query, &dates).await?;
-    let reader = &mut history.snapshot.reader;
-    let found = reader
-        .delegator_rewards(owner, history.reward_blocks, window)
-        .await;
+
+    let found = history.rewards(owner, window).await;
     let page = found.map_err(Refusal::from)?;
     Ok(Json(page.into_body(|items| DelegatorRewardPage { items })))
 }
@@ -86,7 +84,7 @@ pub(crate) async fn rewards(
     responses((status = 200, description = "A page of the list.", body = IncomePage), StakeProblem, CursorGone),
 )]
 pub(crate) async fn income(
-    State(explorer): State<Explorer>,
+    State(explorer): State<Views>,
     Path(owner): Path<KeyHashHex>,
     Query(dates): Query<Dates>,
     Query(query): Query<PageQuery>,
@@ -103,7 +101,7 @@ pub(crate) async fn income(
     responses((status = 200, description = "A page of the list.", body = StakeEventPage), StakeProblem),
 )]
 pub(crate) async fn events(
-    State(explorer): State<Explorer>,
+    State(explorer): State<Views>,
     Path(owner): Path<KeyHashHex>,
     Query(dates): Query<Dates>,
     Query(query): Query<PageQuery>,

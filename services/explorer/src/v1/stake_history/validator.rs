@@ -11,10 +11,11 @@ use super::{
     CommissionPage, DEFAULT_LIMIT, DelegatorPage, IncomePage, MissedSlotPage, StakeEventPage,
     ValidatorBlockPage, ValidatorProblem, events_of, income_of, open,
 };
-use crate::state::Explorer;
 use crate::state::refusal::Refusal;
 use crate::v1::stake::StakeProblem;
+use crate::views::Views;
 use crate::views::filter::{Dates, Renamed};
+use crate::views::stake::lists::Accrued;
 use crate::views::stake::{History, HistoryError, ValidatorReport, commission_rules};
 
 /// Get a validator
@@ -26,7 +27,7 @@ use crate::views::stake::{History, HistoryError, ValidatorReport, commission_rul
     responses((status = 200, description = "The validator.", body = ValidatorReport), ValidatorProblem),
 )]
 pub(crate) async fn show(
-    State(explorer): State<Explorer>,
+    State(explorer): State<Views>,
     Path(validator): Path<KeyHashHex>,
 ) -> Result<Json<ValidatorReport>, ApiError> {
     let (_, report) = History::of_validator(&explorer, validator).await?;
@@ -42,14 +43,14 @@ pub(crate) async fn show(
     responses((status = 200, description = "A page of the list.", body = ValidatorBlockPage), StakeProblem),
 )]
 pub(crate) async fn blocks(
-    State(explorer): State<Explorer>,
+    State(explorer): State<Views>,
     Path(validator): Path<KeyHashHex>,
     Query(dates): Query<Dates>,
     Query(query): Query<PageQuery>,
 ) -> Result<Json<Paged<ValidatorBlockPage>>, ApiError> {
     let (mut history, window) = open(&explorer, &query, &dates).await?;
-    let reader = &mut history.snapshot.reader;
-    let found = reader.validator_blocks(validator, window).await;
+
+    let found = history.blocks(validator, window).await;
     let page = found.map_err(Refusal::from)?;
     Ok(Json(page.into_body(|items| ValidatorBlockPage { items })))
 }
@@ -63,14 +64,14 @@ pub(crate) async fn blocks(
     responses((status = 200, description = "A page of the list.", body = MissedSlotPage), StakeProblem),
 )]
 pub(crate) async fn missed_slots(
-    State(explorer): State<Explorer>,
+    State(explorer): State<Views>,
     Path(validator): Path<KeyHashHex>,
     Query(dates): Query<Dates>,
     Query(query): Query<PageQuery>,
 ) -> Result<Json<Paged<MissedSlotPage>>, ApiError> {
     let (mut history, window) = open(&explorer, &query, &dates).await?;
-    let reader = &mut history.snapshot.reader;
-    let found = reader.missed_slots(validator, window).await;
+
+    let found = history.missed_slots(validator, window).await;
     let page = found.map_err(Refusal::from)?;
     Ok(Json(page.into_body(|items| MissedSlotPage { items })))
 }
@@ -84,7 +85,7 @@ pub(crate) async fn missed_slots(
     responses((status = 200, description = "A page of the list.", body = IncomePage), StakeProblem, CursorGone),
 )]
 pub(crate) async fn income(
-    State(explorer): State<Explorer>,
+    State(explorer): State<Views>,
     Path(validator): Path<KeyHashHex>,
     Query(dates): Query<Dates>,
     Query(query): Query<PageQuery>,
@@ -101,19 +102,16 @@ pub(crate) async fn income(
     responses((status = 200, description = "A page of the list.", body = CommissionPage), StakeProblem, CursorGone),
 )]
 pub(crate) async fn commissions(
-    State(explorer): State<Explorer>,
+    State(explorer): State<Views>,
     Path(validator): Path<KeyHashHex>,
     Query(dates): Query<Dates>,
     Query(query): Query<PageQuery>,
 ) -> Result<Json<Paged<CommissionPage>>, ApiError> {
     let rules = commission_rules(&explorer).await?;
     let mut history = History::open(&explorer).await?;
-    let heights = dates
-        .heights(&mut history.snapshot)
-        .await
-        .map_err(HistoryError::from)?;
-    let reader = &mut history.snapshot.reader;
-    let found = reader.commissions(validator, rules, heights).await;
+    let heights = history.heights(&dates).await.map_err(HistoryError::from)?;
+
+    let found = history.commissions(validator, rules, heights).await;
     let all = found.map_err(Refusal::from)?;
     let page = query.select(all, DEFAULT_LIMIT, |change| change.height)?;
     Ok(Json(page.into_body(|items| CommissionPage { items })))
@@ -128,13 +126,13 @@ pub(crate) async fn commissions(
     responses((status = 200, description = "A page of the list.", body = DelegatorPage), StakeProblem, CursorGone),
 )]
 pub(crate) async fn delegators(
-    State(explorer): State<Explorer>,
+    State(explorer): State<Views>,
     Path(validator): Path<KeyHashHex>,
     Query(query): Query<PageQuery>,
 ) -> Result<Json<Paged<DelegatorPage>>, ApiError> {
+    let accrued = Accrued::read(&explorer, validator).await;
     let mut history = History::open(&explorer).await?;
-    let reader = &mut history.snapshot.reader;
-    let found = reader.delegators(validator, history.terms).await;
+    let found = history.delegators(validator, &accrued).await;
     let all = found.map_err(Refusal::from)?;
     let page = query.select(all, DEFAULT_LIMIT, |delegator| delegator.owner)?;
     Ok(Json(page.into_body(|items| DelegatorPage { items })))
@@ -149,14 +147,14 @@ pub(crate) async fn delegators(
     responses((status = 200, description = "A page of the list.", body = StakeEventPage), StakeProblem),
 )]
 pub(crate) async fn slashings(
-    State(explorer): State<Explorer>,
+    State(explorer): State<Views>,
     Path(validator): Path<KeyHashHex>,
     Query(dates): Query<Dates>,
     Query(query): Query<PageQuery>,
 ) -> Result<Json<Paged<StakeEventPage>>, ApiError> {
     let (mut history, window) = open(&explorer, &query, &dates).await?;
-    let reader = &mut history.snapshot.reader;
-    let found = reader.slashings(validator, window).await;
+
+    let found = history.slashings(validator, window).await;
     let page = found.map_err(Refusal::from)?;
     Ok(Json(page.into_body(|items| StakeEventPage { items })))
 }
@@ -170,7 +168,7 @@ pub(crate) async fn slashings(
     responses((status = 200, description = "A page of the list.", body = StakeEventPage), StakeProblem),
 )]
 pub(crate) async fn events(
-    State(explorer): State<Explorer>,
+    State(explorer): State<Views>,
     Path(validator): Path<KeyHashHex>,
     Query(dates): Query<Dates>,
     Query(query): Query<PageQuery>,

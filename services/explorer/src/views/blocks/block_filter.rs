@@ -52,7 +52,7 @@ impl TryFrom<BlockQuery> for BlockFilter {
 }
 
 impl BlockFilter {
-    pub(crate) async fn heights(
+    pub(super) async fn heights(
         &self,
         snapshot: &mut Snapshot,
     ) -> Result<Range<u32>, ExploreError> {
@@ -62,7 +62,7 @@ impl BlockFilter {
 }
 
 /// Reads the highest `limit` blocks of a range; also returns the rest of the range, if there is any.
-pub(crate) async fn read_blocks(
+pub(super) async fn read_blocks(
     snapshot: &mut Snapshot,
     heights: Range<u32>,
     limit: u32,

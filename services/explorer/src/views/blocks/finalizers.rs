@@ -11,9 +11,9 @@ use tokio::time::timeout;
 use utoipa::ToSchema;
 
 use super::BlockProposer;
-use super::proposer_ids::{Roster, fetch_roster, proposer_name};
-use crate::state::Explorer;
+
 use crate::state::consensus_health::NODE_TIMEOUT;
+use crate::views::Views;
 
 /// The blocks whose votes are read at once.
 const STRIDE: u32 = 64;
@@ -32,16 +32,16 @@ pub(crate) struct BlockFinalizers {
 /// Finds the finalizers of an active block; `None` while there are none, and under `pow` and `dpos`.
 ///
 /// No key has voted on the genesis block or a bootstrap block, although the node proves them with later votes.
-pub(crate) async fn find(
-    explorer: &Explorer,
+pub(super) async fn find(
+    explorer: &Views,
     snapshot: &mut Snapshot,
     record: &BlockRecord,
 ) -> Result<Option<BlockFinalizers>, ExploreError> {
     if record.stale.is_some() {
         return Ok(None);
     }
-    let named = |id: String, roster: &Roster| BlockProposer {
-        name: proposer_name(&id, roster, &explorer.names),
+    let named = |id: String| BlockProposer {
+        name: explorer.names.of_validator(&id),
         id,
     };
     let mode = seal_at(snapshot, record.height).await?.map(|it| it.mode);
@@ -49,7 +49,7 @@ pub(crate) async fn find(
         let certificate = certificate(explorer, snapshot, record).await?;
         return Ok(certificate.map(|certificate| {
             let keys = certificate.signatures.iter();
-            let signers = keys.map(|(key, _)| named(key.to_string(), &Roster::new()));
+            let signers = keys.map(|(key, _)| named(key.to_string()));
             BlockFinalizers {
                 epoch: None,
                 signers: signers.collect(),
@@ -62,9 +62,9 @@ pub(crate) async fn find(
     let Some((link, keys)) = finalizing_votes(snapshot, record.height).await? else {
         return Ok(None);
     };
-    let roster = fetch_roster(explorer).await.unwrap_or_default();
+
     let ids = keys.iter().map(|key| key.delegate_hash().to_string());
-    let mut signers: Vec<BlockProposer> = ids.map(|id| named(id, &roster)).collect();
+    let mut signers: Vec<BlockProposer> = ids.map(named).collect();
     signers.sort_by(|a, b| a.name.cmp(&b.name));
     Ok(Some(BlockFinalizers {
         epoch: Some(link.source.epoch.0),
@@ -72,14 +72,17 @@ pub(crate) async fn find(
     }))
 }
 
-async fn seal_at(snapshot: &mut Snapshot, height: u32) -> Result<Option<Seal>, ExploreError> {
+pub(in crate::views) async fn seal_at(
+    snapshot: &mut Snapshot,
+    height: u32,
+) -> Result<Option<Seal>, ExploreError> {
     let coinbase = snapshot.coinbases_up_to(height, 1).await?.pop();
     Ok(coinbase.and_then(|(_, coinbase)| find_seal(&coinbase).ok()))
 }
 
 /// Takes the certificate from the next block's seal. If it is not there, as for the last block, the node is asked.
 async fn certificate(
-    explorer: &Explorer,
+    explorer: &Views,
     snapshot: &mut Snapshot,
     record: &BlockRecord,
 ) -> Result<Option<Certificate>, ExploreError> {
@@ -88,14 +91,18 @@ async fn certificate(
     if let Some(certificate) = stored.filter(|it| it.hash == record.hash) {
         return Ok(Some(certificate.clone()));
     }
-    let found = timeout(NODE_TIMEOUT, explorer.node.finality_proof(record.hash)).await;
+    let found = timeout(
+        NODE_TIMEOUT,
+        explorer.state.node.finality_proof(record.hash),
+    )
+    .await;
     let found = found.ok().and_then(Result::ok);
     Ok(found.and_then(|it| Certificate::decode(it.proof.as_bytes()).ok()))
 }
 
 /// Finds the first link between consecutive epochs that finalized the block at `height` or a later one (Casper FFG).
 ///
-/// The index has no weights. A link had its quorum if later votes start from its target, or if it starts at the last final block.
+/// The index has no weights. A link had its quorum if later votes start from its target, or if it starts or ends at the last final block.
 async fn finalizing_votes(
     snapshot: &mut Snapshot,
     height: u32,
@@ -130,7 +137,11 @@ async fn finalizing_votes(
             let links = votes.keys().filter(|link| is_finalizing(link, &votes));
             links.filter(|link| source_height(link).is_some_and(|it| it <= final_height))
         };
-        let is_built_on = |link: &&VoteLink| votes.keys().any(|it| it.source == link.target);
+        // The votes that made the target final may not be in a block yet.
+        let is_built_on = |link: &&VoteLink| {
+            heights.get(&link.target.hash) == Some(&final_height)
+                || votes.keys().any(|it| it.source == link.target)
+        };
         let is_latest = |link: &&VoteLink| read == end && source_height(link) == Some(final_height);
         let epoch = |link: &&VoteLink| link.source.epoch;
         let built_on = candidates().filter(is_built_on).min_by_key(epoch);

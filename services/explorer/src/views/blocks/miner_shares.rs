@@ -6,14 +6,14 @@ use std::collections::HashMap;
 use synod_explorer_index::names::Names;
 use synod_explorer_index::store::MinerShare;
 
-use crate::state::Explorer;
+use crate::views::Views;
 use crate::views::filter::Dates;
 use crate::views::period::Period;
 use crate::views::scripts::address_of;
 
 /// Returns the number of blocks in a period and their miners, those with the most blocks first.
 pub(crate) async fn shares(
-    explorer: &Explorer,
+    explorer: &Views,
     period: Period,
     dates: &Dates,
 ) -> Result<(u32, Vec<MinerShare>), synod_explorer_index::explore::ExploreError> {

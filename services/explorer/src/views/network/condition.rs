@@ -1,10 +1,10 @@
 //! The consensus engine and its health, which every page and `/v1/network/condition` show.
 
 use super::progress::{ProgressLabel, fill, halt_cause};
-use crate::state::Explorer;
 use crate::state::consensus_health::ConsensusHealth;
 use crate::state::monitor::Sample;
 use crate::texts::Texts;
+use crate::views::Views;
 
 /// Whether blocks arrive and become final, and if not, why.
 pub(crate) struct Condition {
@@ -21,8 +21,8 @@ pub(crate) struct Condition {
 }
 
 impl Condition {
-    pub(crate) fn of(explorer: &Explorer, t: &Texts) -> Self {
-        let (health, sample) = (explorer.consensus_health(), explorer.monitor.latest());
+    pub(crate) fn of(explorer: &Views, t: &Texts) -> Self {
+        let (health, sample) = (explorer.consensus_health(), explorer.state.monitor.latest());
         let sample = sample.as_deref();
         let (mut class, mut state, cause) = describe(health, t);
         let partition =
@@ -32,7 +32,7 @@ impl Condition {
         {
             (class, state) = ("pending", t.network_page.partitioned);
         }
-        let summary = explorer.follower.network().map(|network| {
+        let summary = explorer.network().map(|network| {
             let engine = engine_name(&network.engine).to_owned();
             fill(
                 t.health_summary,
@@ -55,7 +55,14 @@ impl Condition {
             health,
             is_partitioned: sample.is_some_and(Sample::is_partitioned),
         };
-        if explorer.follower.progress().borrow().held_at.is_some() {
+        if explorer
+            .state
+            .follower
+            .progress()
+            .borrow()
+            .held_at
+            .is_some()
+        {
             condition.note_node_behind(t);
         }
         condition

@@ -9,9 +9,10 @@ use synod_api::node::{MemberBody, MemberRole, MemberStatus, PeerBody};
 use synod_explorer_index::node::Node;
 use synod_primitives::BlockHash;
 
-use crate::state::Explorer;
+use super::tips::Standing;
 use crate::state::monitor::{Progress, Sample, promptly};
 use crate::texts::Texts;
+use crate::views::Views;
 
 /// The most peers of a node that are shown; `synod up` runs no more nodes either.
 const MAX_PEERS: usize = 32;
@@ -28,18 +29,22 @@ pub(crate) struct Topology {
 pub(crate) struct SeenNode {
     pub(crate) name: String,
     /// `None` for a peer, which is not queried.
-    pub(crate) node: Option<Node>,
+    pub(super) node: Option<Node>,
     pub(crate) state: NodeState,
     pub(crate) is_reachable: bool,
     pub(crate) side: usize,
     /// The state of its side, during a partition or a halt.
     pub(crate) progress: Option<Progress>,
-    /// Shown only under `synod up`.
+    /// Shown only under `synod up`, and among the tips.
     pub(crate) url: Option<String>,
     pub(crate) delay_ms: u32,
     pub(crate) drop_percent: u32,
     pub(crate) height: Option<u32>,
     pub(crate) hash: Option<BlockHash>,
+    /// Its tip relative to the explorer's chain, where that was compared.
+    pub(crate) standing: Option<Standing>,
+    /// Whether the explorer has the block of its tip.
+    pub(crate) has_known_tip: bool,
     pub(crate) mempool_count: Option<u64>,
     /// Its role in a permissioned network.
     pub(crate) role: Option<&'static str>,
@@ -65,7 +70,7 @@ struct Neighbors {
 }
 
 impl SeenNode {
-    fn named(name: String) -> Self {
+    pub(super) fn named(name: String) -> Self {
         Self {
             name,
             node: None,
@@ -78,6 +83,8 @@ impl SeenNode {
             drop_percent: 0,
             height: None,
             hash: None,
+            standing: None,
+            has_known_tip: false,
             mempool_count: None,
             role: None,
             is_leader: false,
@@ -126,15 +133,17 @@ impl SeenNode {
 }
 
 /// Returns all nodes of `synod up`, or else the followed node and its peers.
-pub(crate) async fn read(
-    explorer: &Explorer,
-    sample: Option<&Sample>,
-    t: &'static Texts,
-) -> Topology {
-    let has_members = explorer
-        .follower
-        .network()
-        .is_some_and(|it| it.has_members());
+pub(crate) async fn load(explorer: &Views, t: &'static Texts) -> Topology {
+    read(
+        explorer,
+        explorer.state.sample_network().await.as_deref(),
+        t,
+    )
+    .await
+}
+
+pub(super) async fn read(explorer: &Views, sample: Option<&Sample>, t: &'static Texts) -> Topology {
+    let has_members = explorer.network().is_some_and(|it| it.has_members());
     let context = Context { t, has_members };
     let Some(sample) = sample else {
         return of_followed_node(explorer, context).await;
@@ -214,11 +223,11 @@ async fn connected_peers(node: Option<&NodeClient>) -> Option<Vec<PeerBody>> {
 }
 
 /// Security: peers are shown by number or member name, never by address.
-async fn of_followed_node(explorer: &Explorer, context: Context) -> Topology {
+async fn of_followed_node(explorer: &Views, context: Context) -> Topology {
     let t = context.t;
     let mut own = SeenNode::named(t.network_page.followed_node.to_owned());
     own.is_followed = true;
-    let neighbors = own.query(explorer.node.clone(), context).await;
+    let neighbors = own.query(explorer.state.node.clone(), context).await;
     let member_name = |member: &MemberBody| {
         let key = member.key.to_string();
         explorer.names.of(&key).unwrap_or(key)
@@ -236,7 +245,7 @@ async fn of_followed_node(explorer: &Explorer, context: Context) -> Topology {
         seen
     };
     let peers: Vec<SeenNode> = match (
-        connected_peers(explorer.peers_source.as_deref()).await,
+        connected_peers(explorer.state.peers_source.as_deref()).await,
         members,
     ) {
         (Some(peers), _) => {

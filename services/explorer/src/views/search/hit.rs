@@ -8,6 +8,7 @@ use utoipa::ToSchema;
 
 use super::references::ReferencedPayment;
 use crate::views::paths::{encode, output_path};
+use crate::views::wallet_scan::GapLimit;
 
 /// What a match is.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
@@ -80,6 +81,16 @@ impl Hit {
         }
     }
 
+    pub(super) fn wallet(descriptors: String, gap_limit: Option<GapLimit>) -> Self {
+        let (mut hit, parameter) = (
+            Self::new(HitKind::Wallet, descriptors),
+            GapLimit::parameter(gap_limit),
+        );
+        hit.page.push_str(&parameter);
+        hit.api.push_str(&parameter);
+        hit
+    }
+
     pub(super) fn output(kind: HitKind, outpoint: OutPoint) -> Self {
         Self {
             page: output_path(outpoint),
@@ -109,7 +120,10 @@ impl Hit {
             self.kind,
             HitKind::Store | HitKind::Record | HitKind::Wallet
         ) {
-            self.name = names.of(&self.id);
+            self.name = match self.kind {
+                HitKind::Validator => names.of_validator(&self.id),
+                _ => names.of(&self.id),
+            };
         }
     }
 }

@@ -12,8 +12,8 @@ use synod_script::Address;
 
 use super::input::{Input, Part};
 use super::{Hit, HitKind, MAX_HITS, Outcome};
-use crate::state::Explorer;
 use crate::texts::Texts;
+use crate::views::Views;
 use crate::views::scripts::address_of;
 use crate::views::transactions::{self, has_stake};
 
@@ -22,7 +22,7 @@ const MAX_CANDIDATES: u32 = 200;
 
 /// Finds the blocks, transactions, scripts and stakers that the input names.
 pub(super) async fn find(
-    explorer: &Explorer,
+    explorer: &Views,
     snapshot: &mut Snapshot,
     input: &Input,
     t: &Texts,
@@ -149,7 +149,7 @@ fn scripts_of_key(text: &str) -> Vec<ScriptBuf> {
 }
 
 /// Finds addresses and owners that pages show before any transaction has them.
-fn find_named(explorer: &Explorer, part: &Part) -> Vec<Hit> {
+fn find_named(explorer: &Views, part: &Part) -> Vec<Hit> {
     let names = &explorer.names;
     let addresses = names.addresses(|it| part.fits(it)).into_iter();
     let addresses = addresses.filter(|it| Address::parse(it, ADDRESSES).is_ok());

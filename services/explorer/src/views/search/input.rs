@@ -1,7 +1,7 @@
 //! Normalizes and classifies search input.
 
 use synod_explorer_index::ADDRESSES;
-use synod_primitives::hex;
+use synod_primitives::{OutPoint, hex};
 use synod_script::{Address, AddressError};
 
 use crate::texts::Texts;
@@ -155,7 +155,24 @@ fn clean(text: &str) -> String {
     } else {
         text
     };
-    without(text, "0x").unwrap_or_else(|| text.to_owned())
+    let text = without(text, "0x").unwrap_or_else(|| text.to_owned());
+    only_id(&text).map_or(text.clone(), str::to_owned)
+}
+
+/// Finds the one whole hash, outpoint or address among words and punctuation, as in `txid: 4a5e…a33b.`.
+fn only_id(text: &str) -> Option<&str> {
+    let is_id = |word: &&str| {
+        hex::decode_array::<32>(word).is_ok()
+            || word.parse::<OutPoint>().is_ok()
+            || Address::parse(word, ADDRESSES).is_ok()
+    };
+    let words = text.split(|it: char| !it.is_ascii_alphanumeric() && it != ':');
+    let mut ids = words.filter_map(|word| {
+        let word = word.trim_matches(':');
+        let unlabeled = word.split_once(':').map(|(_, rest)| rest);
+        Some(word).filter(is_id).or(unlabeled.filter(is_id))
+    });
+    ids.next().filter(|_| ids.next().is_none())
 }
 
 fn is_descriptor(text: &str) -> bool {
@@ -262,6 +279,25 @@ mod tests {
             assert_eq!(clean(text), expected);
         }
         assert_eq!(clean(&"é".repeat(5000)).chars().count(), MAX_INPUT);
+    }
+
+    #[test]
+    fn one_id_is_found_among_words_and_punctuation() {
+        let txid = "4a".repeat(32);
+        for id in [txid.as_str(), &format!("{txid}:1"), ADDRESS] {
+            for form in [
+                "ID.",
+                "txid: ID",
+                "txid:ID",
+                "(ID),",
+                "Paid in ID; thanks",
+                "交易：ID。",
+            ] {
+                assert_eq!(clean(&form.replace("ID", id)), id, "{form}");
+            }
+        }
+        let two = format!("{txid} {ADDRESS}");
+        assert_eq!(clean(&two), two);
     }
 
     #[test]

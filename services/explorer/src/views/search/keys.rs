@@ -10,8 +10,8 @@ use tokio::time::timeout;
 
 use super::input::Part;
 use super::{Hit, HitKind, MAX_HITS, ids};
-use crate::state::Explorer;
 use crate::state::consensus_health::NODE_TIMEOUT;
+use crate::views::Views;
 use crate::views::members::fetch_members;
 use crate::views::stake::find_validators;
 use crate::views::transactions::has_stake;
@@ -31,8 +31,8 @@ fn validator(details: &ValidatorDetails) -> Hit {
 }
 
 impl Keys {
-    pub(super) async fn fetch(explorer: &Explorer) -> Self {
-        let network = explorer.follower.network();
+    pub(super) async fn fetch(explorer: &Views) -> Self {
+        let network = explorer.network();
         let mut keys = Self {
             has_members: network.is_some_and(|network| network.has_members()),
             ..Self::default()
@@ -62,7 +62,7 @@ impl Keys {
     }
 
     /// Finds validators by their hash or sealing key, and members by their key. A former member is known by its label.
-    pub(super) fn matching(&self, explorer: &Explorer, part: &Part) -> Vec<Hit> {
+    pub(super) fn matching(&self, explorer: &Views, part: &Part) -> Vec<Hit> {
         let fits = |it: &&ValidatorDetails| {
             part.fits(&it.delegate.to_string())
                 || it.key.is_some_and(|key| part.fits(&key.to_string()))
@@ -92,7 +92,7 @@ impl Keys {
     /// Finds what has a text as its label, whatever the letters' case, and then what has it as a part of its label.
     pub(super) async fn labeled(
         &self,
-        explorer: &Explorer,
+        explorer: &Views,
         text: &str,
         includes_parts: bool,
     ) -> Result<Vec<Hit>, ExploreError> {
@@ -113,7 +113,7 @@ impl Keys {
     /// Finds the page of what a label is for.
     async fn subject(
         &self,
-        explorer: &Explorer,
+        explorer: &Views,
         label: &NamedRef,
     ) -> Result<Option<Hit>, ExploreError> {
         let id = label.reference.as_str();

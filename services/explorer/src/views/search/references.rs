@@ -7,7 +7,7 @@ use synod_references::Reference;
 use utoipa::ToSchema;
 
 use super::{Hit, HitKind, MAX_HITS};
-use crate::state::Explorer;
+use crate::views::Views;
 use crate::views::scripts::address_of;
 use crate::views::transactions::references;
 
@@ -40,7 +40,7 @@ pub(crate) struct ReferencedPayment {
 
 /// Finds the outputs whose whole reference is a text.
 pub(super) async fn find(
-    explorer: &Explorer,
+    explorer: &Views,
     snapshot: &mut Snapshot,
     text: &str,
 ) -> Result<Vec<Hit>, ExploreError> {

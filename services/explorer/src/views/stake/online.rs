@@ -4,7 +4,7 @@
 use synod_api::node::{KeyState, ValidatorDetails, ValidatorHistory};
 
 use super::ValidatorPage;
-use crate::state::Explorer;
+use crate::views::Views;
 
 /// A validator is offline after missing this many slots in a row; one may be a late block.
 const MISSED_SLOTS: u64 = 2;
@@ -35,7 +35,7 @@ pub(super) struct Observation {
 }
 
 impl Observation {
-    pub(super) fn new(explorer: &Explorer, page: &ValidatorPage, tip_slot: u64) -> Self {
+    pub(super) fn new(explorer: &Views, page: &ValidatorPage, tip_slot: u64) -> Self {
         let is_halted = explorer.consensus_health().is_halted();
         Self {
             slot: if is_halted { page.slot } else { tip_slot },

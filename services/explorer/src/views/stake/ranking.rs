@@ -6,7 +6,7 @@ use synod_api::node::{ValidatorDetails, ValidatorsQuery};
 use utoipa::{IntoParams, ToSchema};
 
 use super::{ValidatorPage, add_histories, all_validators};
-use crate::state::Explorer;
+use crate::views::Views;
 
 const DEFAULT_LIMIT: u32 = 50;
 
@@ -83,7 +83,7 @@ pub(crate) struct RankingQuery {
 
 /// Reads a page with the registered names. Wallets need it even while the index is unavailable, so it may lack the histories.
 pub(crate) async fn ranked_validators(
-    explorer: &Explorer,
+    explorer: &Views,
     query: RankingQuery,
 ) -> Result<ValidatorPage, ClientError> {
     let (order, query) = (
@@ -94,7 +94,7 @@ pub(crate) async fn ranked_validators(
         },
     );
     // The node validates the limit and the cursor, which is a validator in every order.
-    let mut page = explorer.node.validators(&query).await?;
+    let mut page = explorer.state.node.validators(&query).await?;
     if order != Order::Stake {
         page = all_validators(explorer).await?;
     }

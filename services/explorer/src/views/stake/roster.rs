@@ -1,10 +1,9 @@
-//! The names of the largest validators.
+//! The largest validators.
 
 use synod_api::ClientError;
 use synod_api::node::{ValidatorPage, ValidatorsQuery};
 
-use super::named_validators;
-use crate::state::Explorer;
+use crate::views::Views;
 use crate::views::blocks::proposer_ids::Roster;
 
 /// Validators on one page.
@@ -12,9 +11,7 @@ pub(crate) const PAGE: u32 = 50;
 
 pub(crate) fn roster(found: &ValidatorPage) -> Roster {
     let validators = found.validators.iter();
-    validators
-        .map(|it| (it.delegate.to_string(), it.name.clone()))
-        .collect()
+    validators.map(|it| it.delegate.to_string()).collect()
 }
 
 pub(crate) const FIRST_PAGE: ValidatorsQuery = ValidatorsQuery {
@@ -22,7 +19,6 @@ pub(crate) const FIRST_PAGE: ValidatorsQuery = ValidatorsQuery {
     limit: Some(PAGE),
 };
 
-/// Fetches the names of the largest validators.
-pub(crate) async fn fetch_validator_roster(explorer: &Explorer) -> Result<Roster, ClientError> {
-    Ok(roster(&named_validators(explorer, &FIRST_PAGE).await?))
+pub(crate) async fn fetch_validator_roster(explorer: &Views) -> Result<Roster, ClientError> {
+    Ok(roster(&explorer.state.node.validators(&FIRST_PAGE).await?))
 }

@@ -6,7 +6,7 @@ use synod_references::Reference;
 use utoipa::{IntoParams, ToSchema};
 
 use super::has_stake;
-use crate::state::Explorer;
+use crate::views::Views;
 use crate::views::filter::{Dates, ScriptId, unless_empty};
 use crate::views::paths::encode;
 
@@ -36,7 +36,7 @@ enum Source {
 }
 
 impl Filters {
-    pub(crate) fn resolve(&self, dates: &Dates, explorer: &Explorer) -> TxFilter {
+    pub(crate) fn resolve(&self, dates: &Dates, explorer: &Views) -> TxFilter {
         TxFilter {
             kind: self.kind,
             period: dates.seconds(),
@@ -49,6 +49,15 @@ impl Filters {
 
     pub(crate) fn is_unconfirmed(&self) -> bool {
         self.status == Some(Source::Unconfirmed)
+    }
+
+    /// Links to the block rewards of the same address and period, if the filters leave them out unasked.
+    pub(crate) fn rewards_link(&self, dates: &Dates, path: &str) -> Option<String> {
+        let others = [
+            ("kind", Some(TxKind::Coinbase.name())),
+            ("address", self.address.as_ref().map(|it| it.text.as_str())),
+        ];
+        (self.kind.is_none() && !self.is_unconfirmed()).then(|| dates.link(path, &others, None))
     }
 
     /// Appends the filters and a cursor to a path.

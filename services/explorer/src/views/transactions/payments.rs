@@ -15,6 +15,8 @@ use utoipa::ToSchema;
 
 use super::counterparties::{Party, change_and_paid, senders};
 use super::references;
+use crate::views::Views;
+use crate::views::paging::{BATCH, Batches};
 use crate::views::scripts::address_of;
 
 /// The most transactions that are read at once.
@@ -119,7 +121,40 @@ fn payments_of(
         })
 }
 
-pub(crate) async fn read(
+pub(crate) async fn page(
+    explorer: &Views,
+    filter: &TxFilter,
+    start: Position,
+    limit: usize,
+) -> Result<(Vec<OutputPayment>, Option<Position>), ExploreError> {
+    read(
+        explorer.snapshot().await?,
+        filter,
+        &explorer.names,
+        start,
+        limit,
+    )
+    .await
+}
+
+pub(crate) async fn all(
+    explorer: &Views,
+    filter: TxFilter,
+) -> Result<Batches<OutputPayment>, ExploreError> {
+    let names = explorer.names.clone();
+    let batch = move |snapshot, start| {
+        let (filter, names) = (filter.clone(), names.clone());
+        async move { read(snapshot, &filter, &names, start, BATCH as usize).await }
+    };
+    Batches::read(
+        explorer,
+        (explorer.snapshot().await?, Position::NEWEST),
+        batch,
+    )
+    .await
+}
+
+async fn read(
     mut snapshot: Snapshot,
     filter: &TxFilter,
     names: &Names,

@@ -275,13 +275,17 @@ async fn address_history_and_utxos_are_exported_as_csv() {
     let history = history.text().await.expect("text");
     let rows: Vec<&str> = history.lines().collect();
     assert_eq!(rows.len(), 4, "{history}");
-    assert!(rows[1].ends_with(&format!(",1,{first},50.00000000,0.00000000,50.00000000")));
-    let last = format!(",3,{},0.00001000,50.00000000,50.00001000", paid.txid());
+    let mined = format!(",1,{first},50.00000000,0.00000000,50.00000000,50.00000000,false");
+    assert!(rows[1].ends_with(&mined), "{history}");
+    let last = format!(
+        ",3,{},0.00001000,50.00000000,50.00001000,-49.99999000,false",
+        paid.txid()
+    );
     assert!(rows[3].ends_with(&last), "{history}");
     let unspent = explorer
         .text(&format!("/address/{address}/unspent.csv"))
         .await;
-    assert!(unspent.contains(&format!("{},0,0.00001000,3\r\n", paid.txid())));
+    assert!(unspent.contains(&format!("{},0,0.00001000,3,false,\r\n", paid.txid())));
     let (status, _) = page(&explorer, &format!("/address/{address}/other.csv")).await;
     assert_eq!(status, 404);
     explorer.stop().await.expect("a clean stop");

@@ -212,7 +212,7 @@ async fn webhooks_are_told_of_blocks_and_payments() {
     );
     let table = explorer.text("/webhooks.csv").await;
     let columns: Vec<_> = table.lines().map(|it| it.split(',').count()).collect();
-    assert_eq!(columns, [2; 3], "no secrets: {table}");
+    assert_eq!(columns, [4; 3], "no secrets: {table}");
     let payment = pay(&[chain.coin(1)], &[(p2wpkh(2), 1_000)]);
     let told = |secret: &'static str, field: &'static str| {
         let heard = heard.clone();

@@ -116,10 +116,15 @@ fn at(checkpoint: Checkpoint, height: Option<Height>) -> CheckpointWithHeight {
 }
 
 fn votes(link: &LinkVotes) -> EpochVotes {
+    // A key that was slashed after its vote is no validator of the epoch any more.
+    let missing = u32::try_from(link.missing.len()).unwrap_or(u32::MAX);
+    let counted = link
+        .electorate
+        .map(|(count, _)| count.saturating_sub(missing));
     EpochVotes {
         source: at(link.link.source, link.source_height),
         target: at(link.link.target, link.target_height),
-        votes: link.votes,
+        votes: counted.unwrap_or(link.votes),
         weight_sat: satoshis(link.weight_sat),
         validators: link.electorate.map(|(count, _)| count),
         total_sat: link.electorate.map(|(_, total)| satoshis(total)),

@@ -38,11 +38,14 @@ fn body(node: &Node, query: &RewardPoolQuery) -> Option<RewardPool> {
     let (chain, height) = (node.chain(), node.view().height);
     let pool = chain.engine().stake_table()?.pool();
     let mut body = RewardPool::default();
-    let has_selection = query.owner.is_some() || query.delegate.is_some();
+    let has_selection = *query != RewardPoolQuery::default();
     for ((delegate, script), account) in pool.accounts().take_while(|_| has_selection) {
         let delegate = KeyHashHex::from_bytes(delegate.0);
         let is_selected = match StakeProgram::of_script(script.as_bytes()) {
-            Some(program) => query.owner == Some(KeyHashHex::from_bytes(program.owner.0)),
+            Some(program) => {
+                query.owner == Some(KeyHashHex::from_bytes(program.owner.0))
+                    || query.delegators_of == Some(delegate)
+            }
             None => query.delegate == Some(delegate),
         };
         if is_selected {

@@ -19,6 +19,7 @@ static SCHEMA: &[&str] = &[
     include_str!("../../../../../../migrations/explorer-postgres/0010_node_changes.sql"),
     include_str!("../../../../../../migrations/explorer-postgres/0011_running_totals.sql"),
     include_str!("../../../../../../migrations/explorer-postgres/0012_search.sql"),
+    include_str!("../../../../../../migrations/explorer-postgres/0013_timestamps.sql"),
 ];
 
 fn newest() -> i64 {

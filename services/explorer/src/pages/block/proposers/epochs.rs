@@ -8,10 +8,11 @@ use synod_explorer_index::text;
 use synod_seal::Seal;
 
 use super::diagram::{CELL, Diagram, LABEL_WIDTH, MAX_ROWS, NOTE_WIDTH, Shape};
-use super::{MAX_SQUARES, MISSED, Palette, Proposer, Proposers};
+use super::{MISSED, Palette, Proposer, Proposers};
 use crate::pages::frame::html::{self, Html};
 use crate::texts::Texts;
 use crate::views::blocks::proposer_ids::{Roster, signer_id};
+use crate::views::consensus::MAX_SQUARES;
 
 /// A longer epoch continues in the next row.
 const MAX_COLUMNS: u64 = 24;

@@ -12,8 +12,6 @@ use crate::pages::frame::html;
 use crate::texts::Texts;
 use crate::views::blocks::proposer_ids::{Roster, miner_id};
 
-/// The most blocks in the diagram.
-pub(in crate::pages) const MAX_BARS: u32 = 36;
 /// The pitch and the width of the bars, the height of the tallest, and the width of the target's label.
 const PITCH: usize = 14;
 const BAR_WIDTH: usize = 10;

@@ -1,5 +1,6 @@
 //! `POST /developer/transaction`: looks at a transaction, tests it, or sends it.
 
+use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Redirect, Response};
 use bytes::Bytes;
@@ -7,7 +8,7 @@ use synod_explorer_index::text;
 use synod_primitives::hex;
 
 use super::{Posted, show};
-use crate::actions::broadcast;
+use crate::actions::Actions;
 use crate::pages::frame::failure::{PageResult, page_or_error};
 use crate::pages::frame::form::{FieldError, Form};
 use crate::pages::frame::html::{self, Html};
@@ -15,9 +16,8 @@ use crate::pages::frame::page::Visit;
 use crate::pages::frame::parts::{Fact, fact, mono};
 use crate::pages::transaction::inputs_outputs::{InputItem, OutputItem};
 use crate::pages::transaction::summary::payment;
-use crate::state::Explorer;
-use crate::state::access::WithRole;
 use crate::texts::Texts;
+use crate::views::Views;
 use crate::views::transactions::draft::{self, Draft, DraftError, Fee};
 
 /// The reject code of a transaction with a bad signature, or with another script that fails.
@@ -31,15 +31,20 @@ pub(super) struct Preview {
     pub(super) outputs: Vec<OutputItem>,
 }
 
-pub(crate) async fn submit(WithRole(explorer): WithRole, visit: Visit, body: Bytes) -> Response {
-    let outcome = execute(&explorer, &visit, Form::parse(&body)).await;
+pub(crate) async fn submit(
+    State(explorer): State<Views>,
+    actions: Actions,
+    visit: Visit,
+    body: Bytes,
+) -> Response {
+    let outcome = execute(&explorer, &actions, &visit, Form::parse(&body)).await;
     page_or_error(&explorer, &visit, outcome)
 }
 
-async fn execute(explorer: &Explorer, visit: &Visit, form: Form) -> PageResult {
+async fn execute(explorer: &Views, actions: &Actions, visit: &Visit, form: Form) -> PageResult {
     let t = visit.language.texts();
     if form.text("raw").is_empty() && form.text("action") == "decode" {
-        return show(explorer, visit, Posted::default()).await;
+        return show(explorer, actions, visit, Posted::default()).await;
     }
     let parsed = form.check_secrets(&["raw"], t).and_then(|()| {
         draft::parse(form.text("raw")).map_err(|error| match error {
@@ -49,11 +54,11 @@ async fn execute(explorer: &Explorer, visit: &Visit, form: Form) -> PageResult {
     });
     let transaction = match parsed {
         Ok(transaction) => transaction,
-        Err(error) => return show(explorer, visit, Posted::refused(form, error)).await,
+        Err(error) => return show(explorer, actions, visit, Posted::refused(form, error)).await,
     };
     let draft = Draft::read(explorer, transaction).await?;
     let result = match form.text("action") {
-        "send" => match broadcast::submit(explorer, draft.view.transaction.clone()).await {
+        "send" => match actions.broadcast(draft.view.transaction.clone()).await {
             Ok(txid) => {
                 let page = t.with_language(&format!("/tx/{txid}"));
                 return Ok(Redirect::to(&page).into_response());
@@ -63,7 +68,7 @@ async fn execute(explorer: &Explorer, visit: &Visit, form: Form) -> PageResult {
             }
             Err(refusal) => Err(format!("{} ({})", t.unavailable, refusal.text)),
         },
-        "test" => test(explorer, &draft, t).await,
+        "test" => test(actions, &draft, t).await,
         _ => Ok(()),
     };
     let posted = Posted {
@@ -75,16 +80,12 @@ async fn execute(explorer: &Explorer, visit: &Visit, form: Form) -> PageResult {
             Err(text) => form.refused(FieldError::new("raw", text)),
         },
     };
-    show(explorer, visit, posted).await
+    show(explorer, actions, visit, posted).await
 }
 
 /// Asks the node whether it would accept a transaction.
-async fn test(explorer: &Explorer, draft: &Draft, t: &Texts) -> Result<(), String> {
-    match explorer
-        .node
-        .test(draft.view.transaction.raw().clone())
-        .await
-    {
+async fn test(actions: &Actions, draft: &Draft, t: &Texts) -> Result<(), String> {
+    match actions.test(&draft.view.transaction).await {
         Ok(tested) if tested.allowed => Ok(()),
         Ok(tested) => {
             let reasons = [tested.code, tested.detail].into_iter().flatten();
@@ -97,6 +98,8 @@ async fn test(explorer: &Explorer, draft: &Draft, t: &Texts) -> Result<(), Strin
 /// Explains the node's reason, and quotes it.
 fn rejection(draft: &Draft, reason: &str, t: &Texts) -> String {
     let explanation = match (reason.contains(SCRIPT_FAILED), draft.is_unsigned) {
+        // The node has not seen that signature, so its reason says nothing about it.
+        (true, _) if draft.has_bad_signature => return t.explain.bad_signature.to_owned(),
         (true, true) => t.forms.unsigned,
         (true, false) => t.explain.bad_signature,
         (false, _) => t.forms.rejected,
@@ -105,7 +108,7 @@ fn rejection(draft: &Draft, reason: &str, t: &Texts) -> String {
 }
 
 impl Preview {
-    fn of(explorer: &Explorer, draft: &Draft, t: &Texts) -> Self {
+    fn of(explorer: &Views, draft: &Draft, t: &Texts) -> Self {
         let (view, transaction) = (&draft.view, &draft.view.transaction);
         let spends = vec![None; transaction.outputs().len()];
         let mut outputs = OutputItem::list(view, &spends, 0, explorer, t);

@@ -1,52 +1,70 @@
 //! `POST /developer/webhooks` and `GET /webhooks.csv`.
 
+use axum::extract::State;
 use axum::response::Response;
 use bytes::Bytes;
 use synod_service::ApiError;
 
 use super::{Posted, show};
-use crate::actions::webhooks;
+use crate::actions::Actions;
+use crate::actions::webhooks::{AddBody, ListedWebhook};
 use crate::pages::frame::failure::page_or_error;
 use crate::pages::frame::form::{FieldError, Form, parse_address, reason};
 use crate::pages::frame::page::Visit;
-use crate::pages::frame::table::{download, untrusted};
-use crate::state::Explorer;
-use crate::state::access::{WithRole, WithToken};
+use crate::pages::frame::table::{download, plain, untrusted};
+use crate::site::WithToken;
+use crate::views::Views;
 
 /// The webhooks without their secrets.
-pub(crate) async fn table(WithToken(explorer): WithToken, visit: Visit) -> Response {
-    let outcome = webhooks::all(&explorer).await.map(|webhooks| {
+pub(crate) async fn table(
+    State(explorer): State<Views>,
+    WithToken(actions): WithToken,
+    visit: Visit,
+) -> Response {
+    let outcome = actions.webhooks().await.map(|webhooks| {
         download(
             "webhooks",
             &webhooks,
             &[
-                ("url", &|row| {
-                    untrusted(&synod_service::redact_passwords(&row.subscription.url))
+                ("url", &|row| untrusted(&row.body.url)),
+                ("address", &|row| untrusted(&row.body.address)),
+                ("pending", &|row| plain(row.body.pending)),
+                ("last_error", &|row| {
+                    untrusted(failure(row).unwrap_or_default())
                 }),
-                ("address", &|row| untrusted(&row.subscription.subject)),
             ],
         )
     });
     page_or_error(&explorer, &visit, outcome.map_err(Into::into))
 }
 
+/// Says why the oldest pending message is not delivered.
+pub(super) fn failure(webhook: &ListedWebhook) -> Option<&str> {
+    webhook.failure.as_ref()?.error.as_deref()
+}
+
 /// Adds or removes a webhook, and shows the page with the list.
-pub(crate) async fn change(WithRole(explorer): WithRole, visit: Visit, body: Bytes) -> Response {
+pub(crate) async fn change(
+    State(explorer): State<Views>,
+    actions: Actions,
+    visit: Visit,
+    body: Bytes,
+) -> Response {
     let form = Form::parse(&body);
-    let posted = match apply(&explorer, &visit, &form).await {
+    let posted = match apply(&actions, &visit, &form).await {
         Ok(new_secret) => Posted {
             new_secret,
             ..Posted::default()
         },
         Err(error) => Posted::refused(form, error),
     };
-    let outcome = show(&explorer, &visit, posted).await;
+    let outcome = show(&explorer, &actions, &visit, posted).await;
     page_or_error(&explorer, &visit, outcome)
 }
 
 /// Returns the signing secret that was generated, if any.
 async fn apply(
-    explorer: &Explorer,
+    actions: &Actions,
     visit: &Visit,
     form: &Form,
 ) -> Result<Option<String>, FieldError> {
@@ -67,7 +85,8 @@ async fn apply(
         }
     };
     if let Ok(id) = form.text("remove").parse() {
-        return webhooks::remove(explorer, id)
+        return actions
+            .remove_webhook(id)
             .await
             .map(|()| None)
             .map_err(refused);
@@ -77,13 +96,14 @@ async fn apply(
     if !address.is_empty() {
         parse_address("subject", &address, t)?;
     }
-    let asked = webhooks::AddBody {
+    let asked = AddBody {
         url,
         address,
         secret,
         ..Default::default()
     };
-    webhooks::add(explorer, asked)
+    actions
+        .add_webhook(asked)
         .await
         .map(|it| it.secret)
         .map_err(refused)

@@ -9,12 +9,13 @@ use synod_api::wallet::{
 use synod_api::{AmountSat, WalletClient};
 use synod_service::ApiError;
 
-use super::actions::{Outcome, invalid};
-use crate::actions::faucet::request_coins;
-use crate::pages::frame::form::Form;
+use super::{Command, Outcome, invalid};
+use crate::actions::faucet::{request_coins, require_node};
 use crate::state::Explorer;
 use crate::state::console::Console;
+use crate::state::refusal::Refusal;
 use crate::state::wallet_names::{self, DEMO_WALLETS, is_demo_wallet};
+use crate::views::parse::Subject;
 
 /// What the faucet pays to a wallet at once: ten coins.
 const FUNDS_SAT: u64 = 1_000_000_000;
@@ -24,20 +25,19 @@ const EXAMPLE_SAT: u64 = 50_000_000;
 pub(super) async fn execute(
     explorer: &Explorer,
     console: &Console,
-    form: &Form,
+    command: &Command,
 ) -> Result<Outcome, ApiError> {
-    if form.text("action") == "create" {
+    if command.text("action") == "create" {
         create(explorer, console).await?;
         return Ok(Outcome::Done);
     }
-    let (wallet, key) = (account(console, form, "wallet")?, form.request_key());
-    let key = key.as_deref();
-    if form.text("action") == "fund" {
+    let (wallet, key) = (account(console, command, "wallet")?, command.key.as_deref());
+    if command.text("action") == "fund" {
         let address = console.wallets.wallet(wallet).await?.first_address;
         fund(explorer, &address, key).await?;
         return Ok(Outcome::Done);
     }
-    let paid = unlocking(console, wallet, || spend(console, wallet, form, key)).await?;
+    let paid = unlocking(console, wallet, || spend(console, wallet, command, key)).await?;
     Ok(Outcome::Done.unless_unsent(&paid))
 }
 
@@ -97,8 +97,15 @@ async fn pay(
     Ok(wallets.send_payment(payer, &payment, key).await?)
 }
 
-/// Creates, names and funds the demo wallets that do not exist yet.
+/// Creates, names and funds the demo wallets, or finishes what an earlier attempt has left.
 async fn create(explorer: &Explorer, console: &Console) -> Result<(), ApiError> {
+    // A wallet that cannot be funded is not created, so that the page keeps its button.
+    require_node(explorer).await?;
+    // The minimum delegation is ten coins too, and needs a fee on top.
+    let has_stake = explorer
+        .follower
+        .network()
+        .is_some_and(|it| it.has_validators());
     for wallet in DEMO_WALLETS {
         let new = CreateWallet {
             name: wallet.to_owned(),
@@ -106,22 +113,24 @@ async fn create(explorer: &Explorer, console: &Console) -> Result<(), ApiError> 
             ..CreateWallet::default()
         };
         let address = match console.wallets.create(&new).await {
-            Err(error) if error.code() == Some("wallet-exists") => continue,
+            Err(error) if error.code() == Some("wallet-exists") => {
+                console.wallets.wallet(wallet).await?.first_address
+            }
             created => created?.first_address,
         };
-        fund(explorer, &address, None).await?;
-        // The minimum delegation is ten coins too, and needs a fee on top.
-        if explorer
-            .follower
-            .network()
-            .is_some_and(|it| it.has_validators())
-        {
+        for _ in payments_to(explorer, &address).await?..1 + i64::from(has_stake) {
             fund(explorer, &address, None).await?;
         }
     }
     wallet_names::load(explorer, &console.wallets)
         .await
         .map_err(ApiError::internal)
+}
+
+async fn payments_to(explorer: &Explorer, address: &str) -> Result<i64, Refusal> {
+    let script = Subject::Address.key(address)?;
+    let sums = explorer.snapshot().await?.script_use(&script).await?;
+    Ok(sums.chain.funded_count + sums.mempool.funded_count)
 }
 
 async fn fund(explorer: &Explorer, address: &str, key: Option<&str>) -> Result<(), ApiError> {
@@ -134,44 +143,44 @@ async fn fund(explorer: &Explorer, address: &str, key: Option<&str>) -> Result<(
 async fn spend(
     console: &Console,
     wallet: &str,
-    form: &Form,
+    command: &Command,
     key: Option<&str>,
 ) -> Result<PaymentBody, ApiError> {
     let wallets = &console.wallets;
-    match form.text("action") {
+    match command.text("action") {
         "pay" => {
             pay(
                 wallets,
                 wallet,
-                account(console, form, "to")?,
-                amount(form)?,
+                account(console, command, "to")?,
+                amount(command)?,
                 key,
             )
             .await
         }
         "bump" => {
-            let txid = form.text("txid").parse().map_err(|_| invalid("txid"))?;
+            let txid = command.text("txid").parse().map_err(|_| invalid("txid"))?;
             let how = MendPayment::default();
             Ok(wallets
                 .mend(wallet, (txid, FeeBumpKind::Bump), &how)
                 .await?)
         }
-        _ => stake(wallets, wallet, form, key).await,
+        _ => stake(wallets, wallet, command, key).await,
     }
 }
 
 async fn stake(
     wallets: &WalletClient,
     wallet: &str,
-    form: &Form,
+    command: &Command,
     key: Option<&str>,
 ) -> Result<PaymentBody, ApiError> {
-    let outputs = vec![form.text("output").to_owned()];
-    Ok(match form.text("action") {
+    let outputs = vec![command.text("output").to_owned()];
+    Ok(match command.text("action") {
         "delegate" => {
             let stake = DelegateStake {
-                amount_sat: amount(form)?,
-                delegate: form.text("validator").to_owned(),
+                amount_sat: amount(command)?,
+                delegate: command.text("validator").to_owned(),
                 fee_rate_sat_vb: None,
             };
             wallets.delegate(wallet, &stake, key).await?
@@ -195,15 +204,15 @@ async fn stake(
 }
 
 /// Security: payer and payee are wallets of the page, so a session reaches no other wallet, and no outside address.
-fn account<'c>(console: &'c Console, form: &Form, field: &str) -> Result<&'c str, ApiError> {
+fn account<'c>(console: &'c Console, command: &Command, field: &str) -> Result<&'c str, ApiError> {
     let mut wallets = console.wallet_names();
     wallets
-        .find(|it| *it == form.text(field))
+        .find(|it| *it == command.text(field))
         .ok_or_else(|| invalid(field))
 }
 
-fn amount(form: &Form) -> Result<AmountSat, ApiError> {
-    parse_amount(form.text("amount"), BareNumber::Bitcoin).map_err(|error| {
+fn amount(command: &Command) -> Result<AmountSat, ApiError> {
+    parse_amount(command.text("amount"), BareNumber::Bitcoin).map_err(|error| {
         let detail = format!("The amount is invalid: {error}.");
         ApiError::new(StatusCode::BAD_REQUEST, "bad-amount", detail)
     })

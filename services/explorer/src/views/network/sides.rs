@@ -2,19 +2,19 @@
 
 use synod_explorer_index::text;
 
+use super::progress::ProgressLabel;
 use crate::state::monitor::{NodeSample, Sample, Side};
 use crate::texts::Texts;
-use crate::views::network::progress::ProgressLabel;
 
-pub(super) struct SideCard {
-    pub(super) names: String,
-    pub(super) label: ProgressLabel,
-    pub(super) height: Option<String>,
-    pub(super) final_height: Option<String>,
+pub(crate) struct SideCard {
+    pub(crate) names: String,
+    pub(crate) label: ProgressLabel,
+    pub(crate) height: Option<String>,
+    pub(crate) final_height: Option<String>,
     /// The explorer's node, if it is on this side.
-    pub(super) followed: Option<String>,
+    pub(crate) followed: Option<String>,
     /// The first running node, which the explorer can move to.
-    pub(super) candidate: Option<String>,
+    pub(crate) candidate: Option<String>,
 }
 
 pub(super) fn cards(sample: &Sample, t: &Texts) -> Vec<SideCard> {

@@ -6,19 +6,19 @@ use synod_api::node::{DecidedChange, FinalityProof};
 use synod_primitives::BlockHash;
 use synod_service::ApiError;
 
-use crate::state::Explorer;
+use crate::views::Views;
 
 /// How often, and at which interval, a certificate is requested while the members' signatures are in transit.
 const CERTIFICATE_ATTEMPTS: usize = 40;
 const CERTIFICATE_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Returns the finality certificate of a block, if the node has one.
-pub(super) async fn fetch(
-    explorer: &Explorer,
+pub(crate) async fn fetch(
+    explorer: &Views,
     block: BlockHash,
 ) -> Result<Option<FinalityProof>, ApiError> {
     for _ in 0..CERTIFICATE_ATTEMPTS {
-        match explorer.node.finality_proof(block).await {
+        match explorer.state.node.finality_proof(block).await {
             Ok(found) if found.proof.as_bytes().is_empty() => {
                 tokio::time::sleep(CERTIFICATE_INTERVAL).await;
             }
@@ -35,11 +35,11 @@ pub(super) async fn fetch(
 }
 
 /// Returns the membership changes that lead to the members of a height.
-pub(super) async fn changes_below(
-    explorer: &Explorer,
+pub(crate) async fn changes_below(
+    explorer: &Views,
     height: u32,
 ) -> Result<Vec<DecidedChange>, ApiError> {
-    match explorer.node.member_history().await {
+    match explorer.state.node.member_history().await {
         Ok(history) => Ok(history
             .items
             .into_iter()

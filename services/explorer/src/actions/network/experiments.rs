@@ -7,8 +7,8 @@ use synod_api::control::{DoubleSpend, MineNetworkBlocks, Partition};
 use synod_api::node::ChainStatus;
 use synod_service::ApiError;
 
-use super::actions::Outcome;
-use super::wallet_actions;
+use super::Outcome;
+use super::wallets;
 use crate::state::Explorer;
 use crate::state::console::Console;
 use crate::state::monitor::{Event, NodeSample};
@@ -20,7 +20,7 @@ pub(super) async fn payment(
     console: &Console,
     key: Option<&str>,
 ) -> Result<Outcome, ApiError> {
-    let paid = wallet_actions::alice_pays_bob(explorer, console, key).await?;
+    let paid = wallets::alice_pays_bob(explorer, console, key).await?;
     Ok(Outcome::Page(format!("../tx/{}", paid.txid)).unless_unsent(&paid))
 }
 
@@ -73,9 +73,7 @@ pub(super) async fn double_spend(
 ) -> Result<String, ApiError> {
     let control = &console.operator.control;
     check_double_spend(explorer).await?;
-    let payment = wallet_actions::alice_pays_bob(explorer, console, None)
-        .await?
-        .txid;
+    let payment = wallets::alice_pays_bob(explorer, console, None).await?.txid;
     mine(control, 1, None).await?;
     // The timeline reports a reorganization only if it has seen the old tip.
     explorer.sample_network().await;
