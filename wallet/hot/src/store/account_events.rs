@@ -38,11 +38,11 @@ impl AccountStore<'_> {
         const UPDATE: &str = "UPDATE account_entries SET state = value ->> 1, txid = value ->> 2, reference = value ->> 3, \
              is_waiting = value ->> 4, is_open = value ->> 5, is_refused = value ->> 6 \
              FROM json_each(?) WHERE position = value ->> 0 AND +is_open RETURNING position";
-        const APPEND: &str = "DELETE FROM withheld_entries WHERE (kind, entry) IN (SELECT value ->> 0, value ->> 1 FROM json_each(?1)); \
-             UPDATE account_events SET superseded_at = ?4 WHERE entry IN (SELECT value ->> 1 FROM json_each(?1)) AND +superseded_at IS NULL; \
-             INSERT INTO account_events (entry, superseded_at, body) SELECT value ->> 0, value ->> 1, value ->> 2 FROM json_each(?2); \
-             INSERT OR IGNORE INTO withheld_entries (kind, entry) SELECT value ->> 0, value ->> 1 FROM json_each(?3); \
-             DELETE FROM account_events WHERE superseded_at < ?5";
+        const APPEND: &str = "DELETE FROM withheld_entries WHERE (kind, entry) IN (SELECT value ->> 0, value ->> 1 FROM json_each(?)); \
+             UPDATE account_events SET superseded_at = ? WHERE entry IN (SELECT value ->> 1 FROM json_each(?)) AND +superseded_at IS NULL; \
+             INSERT INTO account_events (entry, superseded_at, body) SELECT value ->> 0, value ->> 1, value ->> 2 FROM json_each(?); \
+             INSERT OR IGNORE INTO withheld_entries (kind, entry) SELECT value ->> 0, value ->> 1 FROM json_each(?); \
+             DELETE FROM account_events WHERE superseded_at < ?";
         let now = signed("account_events", "superseded_at", now)?;
         let states = Vec::from_iter(revisions.iter().map(|it| {
             let Snapshot {
@@ -77,11 +77,13 @@ impl AccountStore<'_> {
                         events.push((it.position, (count < it.events.len()).then_some(now), body));
                     }
                 }
+                let reported = json!(reported).to_string();
                 sqlx::query(APPEND)
-                    .bind(json!(reported).to_string())
+                    .bind(&reported)
+                    .bind(now)
+                    .bind(&reported)
                     .bind(json!(events).to_string())
                     .bind(json!(withheld).to_string())
-                    .bind(now)
                     .bind(now - RETENTION)
                     .execute(connection)
                     .await?;
@@ -181,16 +183,18 @@ async fn remove(
     if closed.await?.rows_affected() == 0 {
         return Ok(());
     }
-    let statements = "DELETE FROM withheld_entries WHERE kind = 'withdrawal' AND entry = ?1; \
-         INSERT INTO account_events (entry, body) SELECT entry, json_set(body, '$.type', 'withdrawal.removed', '$.created_at', ?2, \
+    let statements = "DELETE FROM withheld_entries WHERE kind = 'withdrawal' AND entry = ?; \
+         INSERT INTO account_events (entry, body) SELECT entry, json_set(body, '$.type', 'withdrawal.removed', '$.created_at', ?, \
          '$.withdrawal.amount_sat', 0, '$.withdrawal.recipients', json('[]')) FROM account_events \
-         WHERE entry = ?1 AND +superseded_at IS NULL AND json_extract(body, '$.type') != 'withdrawal.removed'; \
-         UPDATE account_events SET superseded_at = ?3 WHERE entry = ?1 AND +superseded_at IS NULL \
+         WHERE entry = ? AND +superseded_at IS NULL AND json_extract(body, '$.type') != 'withdrawal.removed'; \
+         UPDATE account_events SET superseded_at = ? WHERE entry = ? AND +superseded_at IS NULL \
          AND json_extract(body, '$.type') != 'withdrawal.removed'";
     let query = sqlx::query(statements).bind(position);
     let query = query
         .bind(now.network.cast_signed())
-        .bind(now.machine.cast_signed());
+        .bind(position)
+        .bind(now.machine.cast_signed())
+        .bind(position);
     query.execute(connection).await?;
     Ok(())
 }

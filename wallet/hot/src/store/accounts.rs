@@ -152,13 +152,13 @@ impl AccountStore<'_> {
 
     /// Opens entries, in one commit with the marks that caused that.
     pub(crate) async fn open(self, found: &Discovery) -> Result<(), StoreError> {
-        let statements = "INSERT INTO account_entries (kind, id) SELECT value ->> 0, value ->> 1 FROM json_each(?1) WHERE true \
+        let statements = "INSERT INTO account_entries (kind, id) SELECT value ->> 0, value ->> 1 FROM json_each(?) WHERE true \
              ON CONFLICT DO UPDATE SET is_open = 1 WHERE NOT is_open; \
-             REPLACE INTO account_transactions (txid, stage, involvement) SELECT unhex(value ->> 0), value ->> 1, value ->> 2 FROM json_each(?2); \
-             UPDATE account_entries INDEXED BY account_entries_by_txid SET is_open = 1 WHERE txid IN (SELECT value ->> 3 FROM json_each(?2)); \
-             UPDATE account_progress SET payment = ?3 WHERE payment < ?3; \
+             REPLACE INTO account_transactions (txid, stage, involvement) SELECT unhex(value ->> 0), value ->> 1, value ->> 2 FROM json_each(?); \
+             UPDATE account_entries INDEXED BY account_entries_by_txid SET is_open = 1 WHERE txid IN (SELECT value ->> 3 FROM json_each(?)); \
+             UPDATE account_progress SET payment = ? WHERE payment < ?; \
              UPDATE account_entries INDEXED BY revivable_withdrawals SET is_open = 1 \
-             WHERE ?4 AND kind = 'withdrawal' AND state = 'cancelled' AND NOT is_refused";
+             WHERE ? AND kind = 'withdrawal' AND state = 'cancelled' AND NOT is_refused";
         let marks = Vec::from_iter(found.marks.iter().map(|(txid, mark)| {
             let (stored, stage) = (txid[..].to_lower_hex_string(), json!(mark.stage));
             (
@@ -168,9 +168,12 @@ impl AccountStore<'_> {
                 txid.to_string(),
             )
         }));
+        let marks = json!(marks).to_string();
         let query = sqlx::query(statements)
             .bind(json!(found.entries).to_string())
-            .bind(json!(marks).to_string())
+            .bind(&marks)
+            .bind(&marks)
+            .bind(found.last_payment)
             .bind(found.last_payment)
             .bind(found.reopens_cancelled);
         self.0.run(query).await.map(drop)

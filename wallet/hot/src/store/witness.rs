@@ -16,9 +16,10 @@ impl Store {
         let is_upgrading: bool = query.fetch_one(&mut *self.connection().await?).await?;
         // A clock that was ahead at the upgrade must not excuse the spends until that time.
         let query = sqlx::query_as(
-            "SELECT is_used_elsewhere, is_served, iif(upgraded_at > unixepoch(), 0, upgraded_at) FROM key_use",
+            "SELECT is_used_elsewhere, is_served, iif(upgraded_at > ?, 0, upgraded_at) FROM key_use",
         );
         let (is_used_elsewhere, is_served, upgraded_at): (_, _, u64) = query
+            .bind(self.now(|it| it.machine))
             .fetch_one(&mut *self.main().connection().await?)
             .await?;
         let keys = Keys {
