@@ -28,7 +28,8 @@ def check_export(statement, table):
     rows = list(csv.DictReader(table.removeprefix("\ufeff").splitlines(keepends=True)))
     paid = [it for it in statement["rows"] if it["kind"] in ("fee", "cancellation")]
     fees = {it["txid"]: int(it["fee_sat"]) for it in rows if int(it["fee_sat"] or 0)}
-    assert fees == {it["txid"]: fee for it in paid if (fee := -it["balance_change_sat"] - it["stake_change_sat"])}
+    stated = {it["txid"]: fee for it in paid if (fee := -it["balance_change_sat"] - it["stake_change_sat"])}
+    assert fees == stated, [(it["txid"], fees.get(it["txid"]), it) for it in statement["rows"]]
     deducted = sum(fees.values()) if rows and "vout" in rows[0] else 0
     assert sum(int(it["amount_sat"]) for it in rows) - deducted == statement["closing"]["balance_sat"]
     return rows

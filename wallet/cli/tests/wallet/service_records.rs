@@ -147,7 +147,7 @@ async fn history_is_exported_as_csv_with_formulas_escaped() {
     let (date, txid) = (first.date.as_deref().expect("a date"), first.txid);
     assert_eq!(
         lines[1],
-        format!("{date},{txid},confirmed,2,1,200000,1000,\"'=HYPERLINK(\"\"é\"\")\"")
+        format!("{date},{txid},confirmed,2,1,200000,,\"'=HYPERLINK(\"\"é\"\")\"")
     );
     assert_eq!(lines.len(), 3);
     let query = [("order", "oldest"), ("since", "2023-11"), ("until", "2023")];

@@ -1,6 +1,6 @@
 //! The fees and labels of the CSV files. They follow the rules of the statement.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use synod_api::wallet::PaymentDirection;
 use synod_wallet_core::{
@@ -116,24 +116,42 @@ impl HotWallet {
         found: &[(&HistoryEntry, &Transaction)],
         explorer: Option<&Explorer>,
     ) -> Result<HashMap<Txid, u64>, HotError> {
-        let (mut fees, mut of_stake) = (HashMap::new(), Vec::new());
+        let (mut fees, mut of_stake, mut signed) = (HashMap::new(), Vec::new(), HashSet::new());
+        let owner = self
+            .descriptors
+            .stake_owner()
+            .ok()
+            .map(|it| it.key().to_bytes());
         for (entry, transaction) in found {
             let outputs = transaction.output.iter().map(|it| it.value.to_sat());
             let left = entry.sent_sat.checked_sub(outputs.sum());
-            let mut inputs = transaction.input.iter();
             if let Some(fee) = left.filter(|it| entry.sent_sat > 0 && entry.fee_sat == Some(*it)) {
                 fees.insert(entry.txid, fee);
             } else if is_stake_transaction(transaction)
-                && !inputs.any(|it| it.witness.last() == Some(SLASH_TAG))
+                && !transaction
+                    .input
+                    .iter()
+                    .any(|it| it.witness.last() == Some(SLASH_TAG))
             {
                 of_stake.push((*entry).clone());
+                // The wallet does not store the outputs of its rewards, so it lists their withdrawal as incoming.
+                if owner.is_some()
+                    && transaction
+                        .input
+                        .iter()
+                        .all(|it| it.witness.nth(1) == owner.as_deref())
+                {
+                    signed.insert(entry.txid);
+                }
             }
         }
         if !of_stake.is_empty() {
             let txids = Vec::from_iter(of_stake.iter().map(|it| it.txid));
             let mut own = self.describe_payments(&txids, None).await?;
             own.retain(|it| it.direction != PaymentDirection::Incoming);
-            of_stake.retain(|entry| own.iter().any(|it| it.txid == txid_hex(entry.txid)));
+            of_stake.retain(|entry| {
+                signed.contains(&entry.txid) || own.iter().any(|it| it.txid == txid_hex(entry.txid))
+            });
             self.add_fees(&mut of_stake, explorer).await?;
             fees.extend(
                 of_stake
