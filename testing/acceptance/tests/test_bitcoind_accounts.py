@@ -6,7 +6,7 @@ import pytest
 
 from drop_in import bitcoind
 from network import SOMEBODY, get, wait_for
-from test_bitcoind_results import lose_mempool, rest
+from test_bitcoind_results import OTHER, lose_mempool, rest
 from test_bitcoind_services import has_index, logged_url
 from test_bitcoind_wallet import coins, funded, mine, miner, sat, spend, wallet_service
 
@@ -72,6 +72,78 @@ def test_an_earlier_payment_outside_the_mempool_holds_its_coin(node, is_lost):
     assert rest(wallet, "POST", "payments", PAYMENT).json["code"] == "insufficient-funds"
     assert rest(wallet, "DELETE", f"payments/{txid}").status == 204
     assert (wallet.getbalance(), node.getrawmempool()) == (1, [])
+    mine(node, 13)
+
+
+def attached(node, *amounts):
+    wallet = funded(node, *amounts)
+    assert rest(wallet, "GET", "balance").status == 200
+    return wallet
+
+
+def reload(node, wallet):
+    wallet.unloadwallet()
+    node.loadwallet(wallet.path.removeprefix("/wallet/"))
+
+
+def test_loading_a_wallet_sends_no_payment_that_the_account_has_blocked(node):
+    wallet, other = attached(node, 1, 2), node.new_wallet("second", blank=True)
+    other.importdescriptors([{"desc": it["desc"], "timestamp": 0} for it in wallet.listdescriptors(True)["descriptors"]])
+    txid = rest(wallet, "POST", "payments", PAYMENT).json["txid"]
+    [coin] = other.listunspent(1)
+    unsigned = other.createrawtransaction([coin], {SOMEBODY: 0.05, OTHER: round(coin["amount"] - 0.0501, 8)})
+    duplicate = other.signrawtransactionwithwallet(unsigned)["hex"]
+    wallet.getbalance()
+    first = node.generatetoaddress(12, OTHER)[0]
+    assert shown(wallet, txid)[2] == "confirmed"
+    other.unloadwallet()
+    node.invalidateblock(first)
+    node.generateblock(OTHER, [duplicate])
+    assert shown(wallet, txid)[2] == "unsent"
+    reload(node, wallet)
+    assert node.getrawmempool() == []
+    mine(node, 13)
+
+
+@pytest.mark.parametrize("way", ["bumpfee", "send"])
+def test_rest_follows_the_payment_that_takes_the_coin_of_a_lost_one(node, way):
+    wallet = attached(node, 1)
+    inputs, lost = coins(wallet), wallet.sendtoaddress(SOMEBODY, 0.1)
+    lose_mempool(node)
+    assert shown(wallet, lost)[2] == "unsent"
+    txid = (wallet.bumpfee(lost) if way == "bumpfee" else wallet.send({OTHER: 0.2}, inputs=inputs))["txid"]
+    balance = sat(wallet.getbalance())
+    assert (shown(wallet, txid)[2], rest(wallet, "GET", "balance").json["spendable_sat"]) == ("pending", balance)
+    mine(node, 13)
+
+
+def test_a_lost_payment_of_rest_is_sent_again_with_its_parent_of_json_rpc(node):
+    wallet = attached(node, 1)
+    txids = [wallet.sendtoaddress(SOMEBODY, 0.1), rest(wallet, "POST", "payments", PAYMENT).json["txid"]]
+    node.invalidateblock(node.generatetoaddress(12, OTHER)[0])
+    assert [shown(wallet, it)[2] for it in txids] == ["pending"] * 2
+    mine(node, 13)
+
+
+def test_the_lock_of_a_coin_that_the_chain_lacks_is_handed_over(node):
+    wallet = funded(node)
+    node.wallet("miner").sendtoaddress(wallet.getnewaddress(), 1)
+    first = node.generatetoaddress(12, OTHER)[0]
+    wallet.lockunspent(False, coins(wallet), True)
+    node.invalidateblock(first)
+    assert rest(wallet, "GET", "balance").status == 200
+    node.reconsiderblock(first)
+    assert rest(wallet, "POST", "payments", PAYMENT).json["code"] == "insufficient-funds"
+
+
+def test_abandoning_a_lost_fee_bump_over_rest_does_not_bring_its_original_back(node):
+    wallet = funded(node, 1)
+    bump = wallet.bumpfee(wallet.sendtoaddress(SOMEBODY, 0.1))["txid"]
+    lose_mempool(node)
+    assert rest(wallet, "DELETE", f"payments/{bump}").status == 204
+    assert rest(wallet, "GET", "balance").json["spendable_sat"] == sat(1)
+    reload(node, wallet)
+    assert node.getrawmempool() == []
     mine(node, 13)
 
 

@@ -12,6 +12,9 @@ use crate::{HashHex, HexBytes};
 
 /// The `type` of a test wallet that is created without keys.
 pub const BLANK: &str = "blank";
+/// The `error` of a lost payment that the account leaves to the JSON-RPC service. That service sends no other `unsent` payment.
+pub const LEFT_TO_JSON_RPC: &str =
+    "it was made over JSON-RPC, which sends it again when the wallet is loaded";
 
 /// The keys of a test wallet: `GET /v1/test-wallets/{name}/keys`.
 #[derive(Clone, Default, Serialize, Deserialize, ToSchema)]

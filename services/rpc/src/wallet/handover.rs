@@ -46,15 +46,16 @@ impl Wallet {
                 labels.insert(record.txid.to_string(), comment.clone());
             }
         }
-        let coins = ledger.coins().into_iter().map(|coin| coin.outpoint);
-        let locked =
-            coins.filter(|coin| ledger.locks.contains(coin) && ledger.is_account_output(*coin));
+        let locked = ledger
+            .locks
+            .iter()
+            .filter(|coin| ledger.is_account_output(**coin));
         let mut unsent = ledger.missing_from_mempool();
-        unsent.retain(|transaction| ledger.spends_from_account(transaction));
+        unsent.retain(|it| ledger.spends_from_account(it) && !ledger.is_bumped(it.compute_txid()));
         Ok(Handover {
             issued: ledger.issued_by_account(),
             labels,
-            locked: locked.map(|coin| coin.to_string()).collect(),
+            locked: locked.map(ToString::to_string).collect(),
             siblings: self.siblings_since(&Reported::default())?.0,
             funded: ledger.funded.iter().copied().map(hash_hex).collect(),
             unsent: unsent

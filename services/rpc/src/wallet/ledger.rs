@@ -190,6 +190,11 @@ impl Ledger {
         }
     }
 
+    /// Returns whether the wallet has made a fee bump of a transaction.
+    pub(super) fn is_bumped(&self, txid: Txid) -> bool {
+        self.get(txid).is_some_and(|it| it.replaced_by.is_some())
+    }
+
     pub(super) fn get(&self, txid: Txid) -> Option<&Record> {
         self.positions
             .get(&txid)

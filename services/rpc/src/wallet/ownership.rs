@@ -3,7 +3,8 @@
 //! The wallet service owns the account's coins, their locks and every payment that spends one. The journal owns the rest.
 
 use bitcoin::{OutPoint, Script, Txid};
-use synod_api::wallet::WalletPaymentState as State;
+use synod_api::wallet::journal::LEFT_TO_JSON_RPC;
+use synod_api::wallet::{FullWalletPayment, WalletPaymentState as State};
 
 use super::account::CHANGE;
 use super::entry::Entry;
@@ -102,14 +103,13 @@ impl Wallet {
         keychains.active(parent.address_type?, true)
     }
 
-    /// Abandons the account's payments that wait for their lock time while the mempool spends one of their coins.
+    /// Abandons the account's payments that wait for their lock time, or for this service, while the mempool spends one of their coins.
     /// REST would otherwise show the mempool's transaction as replaced. After a failure the next update tries again.
     pub(super) async fn abandon_overtaken(&mut self) {
         let ledger = &self.ledger;
         let overtaken = ledger.records.iter().filter(|record| {
             let transaction = &record.transaction;
-            transaction.lock_time.to_consensus_u32() > ledger.height
-                && ledger.confirmations(record) == 0
+            ledger.confirmations(record) == 0
                 && !record.is_abandoned
                 && self.spends_from_account(transaction)
                 && ledger
@@ -117,21 +117,26 @@ impl Wallet {
                     .iter()
                     .any(|txid| ledger.mempool.contains_key(txid))
         });
-        let txids: Vec<Txid> = overtaken.map(|record| record.txid).collect();
-        for txid in txids {
-            if let Err(error) = self.abandon_if_unsent(txid).await {
+        let overtaken = Vec::from_iter(overtaken.map(|record| {
+            let is_postdated = record.transaction.lock_time.to_consensus_u32() > ledger.height;
+            (record.txid, is_postdated)
+        }));
+        for (txid, is_postdated) in overtaken {
+            if let Err(error) = self.abandon_if_unsent(txid, is_postdated).await {
                 tracing::debug!(%error, %txid, "a conflicted payment is not abandoned yet");
             }
         }
     }
 
-    async fn abandon_if_unsent(&mut self, txid: Txid) -> Result<()> {
+    async fn abandon_if_unsent(&mut self, txid: Txid, is_postdated: bool) -> Result<()> {
         let payment = self
             .client
             .payment(&self.name, hash_hex(txid))
             .await
             .found()?;
-        if payment.is_some_and(|payment| payment.state == State::Unsent) {
+        if payment
+            .is_some_and(|it| is_left_here(&it) || (is_postdated && it.state == State::Unsent))
+        {
             self.abandon_in_account(txid).await?;
             self.ledger.record(Entry::Abandoned {
                 txid,
@@ -148,7 +153,7 @@ impl Wallet {
         self.abandon_overtaken().await;
         for transaction in self.ledger.missing_from_mempool() {
             let txid = transaction.compute_txid();
-            let mut state = None;
+            let (mut state, mut is_due) = (None, true);
             if self.spends_from_account(&transaction) {
                 match self
                     .client
@@ -156,7 +161,12 @@ impl Wallet {
                     .await
                     .found()
                 {
-                    Ok(payment) => state = payment.map(|payment| payment.state),
+                    // Release 0.4 stored a payment that waited for its lock time as failed.
+                    Ok(Some(it)) => {
+                        state = Some(it.state);
+                        is_due = is_left_here(&it) || it.state == State::Failed;
+                    }
+                    Ok(None) => is_due = !self.ledger.is_bumped(txid),
                     Err(error) => {
                         tracing::debug!(%error, "the state of a payment is unknown");
                         continue;
@@ -172,8 +182,7 @@ impl Wallet {
                         })?;
                     }
                 }
-                // Release 0.4 stored a payment that waited for its lock time as failed.
-                None | Some(State::Unsent | State::Failed) if resubmits => {
+                _ if resubmits && is_due => {
                     let raw = encode_transaction(&transaction);
                     if let Err(error) = self.node.submit_checked_transaction(raw).await {
                         tracing::debug!(%error, "a wallet's transaction was not accepted again");
@@ -184,4 +193,9 @@ impl Wallet {
         }
         Ok(())
     }
+}
+
+/// Returns whether the account would send a lost payment, but leaves that to this service. It may have blocked any other.
+fn is_left_here(payment: &FullWalletPayment) -> bool {
+    payment.state == State::Unsent && payment.error.as_deref() == Some(LEFT_TO_JSON_RPC)
 }

@@ -99,7 +99,7 @@ impl Wallets {
         drop(before_first_sync);
         account.refresh(self.explorer()).await?;
         let locked = Vec::from_iter(handover.locked.iter().filter_map(|it| it.parse().ok()));
-        account.hot().set_frozen(&locked, true).await?;
+        account.hot().freeze_outputs(&locked).await?;
         for raw in &handover.unsent {
             if let Ok(transaction) = deserialize::<Transaction>(raw.as_bytes()) {
                 account.hot().hold_raw(&transaction).await?;

@@ -175,7 +175,7 @@ impl HotWallet {
         if coins.len() > MAX_NAMED_COINS {
             return Err(BuildError::NamedCoins.into());
         }
-        let mut locked = self.lock_recent().await?;
+        let locked = self.lock_recent().await?;
         let known: BTreeSet<OutPoint> = self.store.frozen().await?.into_iter().collect();
         let wallet = locked.wallet();
         // A frozen coin that was spent since can still be freed.
@@ -183,6 +183,24 @@ impl HotWallet {
         if let Some(unknown) = coins.iter().find(|coin| !is_known(coin)) {
             return Err(BuildError::UnknownCoin(*unknown).into());
         }
+        self.store_frozen(locked, coins, is_frozen).await
+    }
+
+    /// Freezes any number of the wallet's outputs, also those that the chain lacks at present.
+    ///
+    /// # Errors
+    /// When the database fails.
+    pub async fn freeze_outputs(&self, outputs: &[OutPoint]) -> Result<(), HotError> {
+        self.store_frozen(self.lock_recent().await?, outputs, true)
+            .await
+    }
+
+    async fn store_frozen(
+        &self,
+        mut locked: LockedWallet<'_, RecentWallet>,
+        coins: &[OutPoint],
+        is_frozen: bool,
+    ) -> Result<(), HotError> {
         let revision = self.store.set_frozen(coins, is_frozen).await?;
         let frozen = self.store.frozen().await?;
         locked.edit().set_frozen(frozen);

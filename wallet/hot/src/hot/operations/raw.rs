@@ -180,22 +180,29 @@ impl HotWallet {
     }
 
     /// Returns whether the network has lost a payment that was first made over JSON-RPC. Bitcoin Core's callers expect it to
-    /// stay out of the mempool, so that they can abandon it.
-    pub(in crate::hot) async fn is_left_to_json_rpc(
-        &self,
-        mut txid: Txid,
-    ) -> Result<bool, HotError> {
+    /// stay out of the mempool, so that they can abandon it. It is sent nevertheless if a payment of REST spends its change.
+    pub(in crate::hot) async fn is_left_to_json_rpc(&self, txid: Txid) -> Result<bool, HotError> {
         let locked = self.lock_undelivered(txid).await?;
-        if !locked.wallet().was_accepted(txid) {
+        let wallet = locked.wallet();
+        if !wallet.was_accepted(txid) || !self.is_of_json_rpc(wallet, txid).await? {
             return Ok(false);
         }
+        for later in wallet.dependent_payments(txid) {
+            if wallet.is_undelivered(later) && !self.is_of_json_rpc(wallet, later).await? {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+
+    async fn is_of_json_rpc(&self, wallet: &Wallet, mut txid: Txid) -> Result<bool, HotError> {
         let mut seen = BTreeSet::new();
         while seen.insert(txid) {
             txid = match self.request_of(txid).await?.purpose {
                 // A raw payment over REST names its transaction from before the funding.
                 Purpose::Raw(given) => return Ok(given == txid),
                 Purpose::External if self.custody == Custody::JsonRpc => {
-                    return Ok(self.requested_row(locked.wallet(), txid).await?.is_none());
+                    return Ok(self.requested_row(wallet, txid).await?.is_none());
                 }
                 purpose => purpose.bumped().unwrap_or(txid),
             };

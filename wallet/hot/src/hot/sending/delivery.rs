@@ -6,6 +6,7 @@
 use std::{collections::BTreeSet, future::pending};
 
 use futures_util::future::BoxFuture;
+use synod_api::wallet::journal::LEFT_TO_JSON_RPC;
 use synod_wallet_core::{
     bitcoin::{Transaction, Txid},
     wallet::{Obstacle, Wallet},
@@ -19,9 +20,6 @@ use crate::{
     request::delivery::{Refusal, Step, Undelivered},
     store::Ending,
 };
-
-const LEFT_TO_JSON_RPC: &str =
-    "it was made over JSON-RPC, which sends it again when the wallet is loaded";
 
 /// The result of one submission.
 enum Delivery {

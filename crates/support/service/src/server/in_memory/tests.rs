@@ -38,11 +38,14 @@ async fn start(limits: Limits) -> Served {
     call_in_memory();
     let (release, (report, progress)) = (Arc::new(Notify::new()), mpsc::unbounded_channel());
     let released = Arc::clone(&release);
-    let slow = async move || {
-        let mut ending = Ending(report.clone(), "dropped");
-        let _ = report.send("begun");
-        released.notified().await;
-        ending.1 = "completed";
+    let slow = move || {
+        let (report, released) = (report.clone(), Arc::clone(&released));
+        async move {
+            let _ = report.send("begun");
+            let ending = &mut Ending(report, "dropped");
+            released.notified().await;
+            ending.1 = "completed";
+        }
     };
     let caller = async |ConnectInfo(from): ConnectInfo<SocketAddr>, headers: HeaderMap| {
         let token = headers.get("authorization").and_then(|it| it.to_str().ok());
@@ -51,7 +54,7 @@ async fn start(limits: Limits) -> Served {
     let routes = Router::new()
         .route("/caller", get(caller))
         .route("/echo", post(crate::extract::read_body))
-        .route("/slow", any(move || slow.clone()()));
+        .route("/slow", any(slow));
     let (faults, shutdown) = (RequestFaults::default(), Shutdown::new());
     let app = App::new(OpenApi::default(), &limits).check_statuses(false);
     let router = app.pages(routes).faults(Some(&faults)).build();
