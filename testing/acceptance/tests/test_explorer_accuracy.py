@@ -80,10 +80,10 @@ def test_search_finds_a_timestamp_and_a_txid_among_words(site):
     for _ in ("in the mempool", "in a block"):
         assert f'href="/tx/{txid}"' in search(site, root)
         site.control.mine()
-    for text in (f"{txid}.", f"txid: {txid}"):
+    for text in (f"{txid}.", f"txid: {txid}", f"Invoice #12 paid in {txid}", f"Did it arrive? {txid}"):
         assert [it["id"] for it in get(f"{site.pages}/v1/search?q={urllib.parse.quote(text)}").json["items"]] == [txid]
     unknown = words(search(site, "ab" * 32))
-    assert "once it has been broadcast" in unknown and "stamp verify" not in unknown
+    assert unknown.index("once it has been broadcast") < unknown.index("stamp verify")
 
 
 @pytest.mark.parametrize(("kind", "subject"), [("addr", MISTYPED), ("addr", "hello"), ("tx", "00ff"), ("pubkey", "hello")])

@@ -287,13 +287,20 @@ def table(text):
     return list(csv.reader(io.StringIO(text)))
 
 
+def without_references(rows):
+    """Returns the rows without the column `reference`, and that column."""
+    at = rows[0].index("reference")
+    return [it[:at] + it[at + 1 :] for it in rows], [it[at] for it in rows]
+
+
 def test_references_stay_text_and_the_released_columns_stay(network, clerk, books):
     address, _ = books
     for files in zip(*(exports(network, clerk, address, it) for it in ("", "references", "references_as_text")), strict=True):
         plain, bare, marked = map(table, files)
-        assert [it[:-1] for it in bare] == [it[:-1] for it in marked] == plain
-        assert {it[-1] for it in bare} == {"reference", *(f"'{it}" for it in NUMBERS), "'=1+1", "a;'=2+2;", '1"&"2', "b,=3+3"}
-        assert {it[-1] for it in marked} == {"reference", *(f"'{it}" for it in NUMBERS), "'=1+1", "'a;'=2+2;", "'1\"&\"2", "'b,=3+3"}
+        (bare_rest, bare), (marked_rest, marked) = without_references(bare), without_references(marked)
+        assert bare_rest == marked_rest == plain
+        assert set(bare) == {"reference", *(f"'{it}" for it in NUMBERS), "'=1+1", "a;'=2+2;", '1"&"2', "b,=3+3"}
+        assert set(marked) == {"reference", *(f"'{it}" for it in NUMBERS), "'=1+1", "'a;'=2+2;", "'1\"&\"2", "'b,=3+3"}
 
 
 @pytest.mark.skipif(not shutil.which("soffice"), reason="LibreOffice is not installed")
@@ -328,7 +335,8 @@ def test_every_list_of_outputs_offers_their_references(network, clerk, books, fo
         page = get(explorer + path).text
         assert "<bdi>0001002</bdi>" in page and "references=true" in page and '1"&"2' not in page
     plain, extended = (table(get(f"{explorer}/tx/{txid}/outputs.csv{it}").text) for it in ("", "?references=true"))
-    assert [it[:-1] for it in extended] == plain and [it[-1] for it in extended if address in it] == ["'0001002"]
+    rest, references = without_references(extended)
+    assert rest == plain and [it for it, row in zip(references, rest, strict=True) if address in row] == ["'0001002"]
     for option, last, expected in ("", "address", {address}), ("--references", "reference", texts):
         clerk.run(f"synod-explorer export --data {folder}/data/explorer --out {last} {option}")
         outputs = duckdb.read_parquet(f"{clerk.folder}/{last}/outputs/*/*", hive_partitioning=False).filter(f"address = '{address}'")

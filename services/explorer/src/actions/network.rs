@@ -119,7 +119,7 @@ async fn execute(
                 .await?;
         }
         _ if command.text("wallet").is_empty() => {
-            control(&console.operator.control, command).await?
+            control(&console.operator.control, command).await?;
         }
         _ => return wallets::execute(explorer, console, command).await,
     }

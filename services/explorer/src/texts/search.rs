@@ -5,7 +5,7 @@ catalogue! {
     one_result: "One result", "一个结果";
     too_short: "Enter at least six characters of a hash or address.", "请至少输入哈希或地址的前六个字符。";
     above_tip_or_short: "This height is above the latest block. If it is the start of a hash, enter at least six characters.", "该高度高于最新区块。如果这是哈希的开头，请至少输入六个字符。";
-    unknown_hash: "No block, transaction, script or timestamp has this hash. A transaction is found only once it has been broadcast.", "没有区块、交易、脚本或时间戳具有该哈希。交易在广播之后才能查到。";
+    unknown_hash: "No block, transaction or script has this hash. A transaction is found only once it has been broadcast. A stamped document is not found by its own hash: check it with “synod-wallet stamp verify FILE”.", "没有区块、交易或脚本具有该哈希。交易在广播之后才能查到。盖过时间戳的文档无法通过其自身的哈希查到：请用“synod-wallet stamp verify FILE”验证。";
     references: "Payments with this reference", "带有该附言的付款";
     references_text: "Anyone can publish any reference. Check the recipient, the amount and the state.", "任何人都可以发布任意附言。请核对收款方、金额和状态。";
     all_payments: "All confirmed ones", "全部已确认的付款";

@@ -2,10 +2,12 @@
 
 use std::sync::Arc;
 
+use futures_util::FutureExt as _;
+use futures_util::future::{BoxFuture, Shared};
 use synod_explorer_index::store::{NamedRef, Tip};
 use synod_primitives::hex;
 use tokio::sync::Mutex;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout_at};
 
 use super::Views;
 use super::filter::ScriptId;
@@ -13,24 +15,50 @@ use super::stake::all_validators;
 use super::transactions::has_stake;
 use crate::state::consensus_health::NODE_TIMEOUT;
 
-/// The tip at which the registered names were read. Only a block changes them.
-pub(super) type NamesAge = Arc<Mutex<Option<Tip>>>;
+/// The last reading of the registered names. Only a block changes them.
+pub(super) type NamesAge = Arc<Mutex<Option<Reading>>>;
+
+/// One reading. It is a task of its own, so it ends even if a slow node has made all requests go on without it.
+#[derive(Clone)]
+pub(super) struct Reading {
+    tip: Option<Tip>,
+    /// No request waits for it after this.
+    deadline: Instant,
+    has_succeeded: Shared<BoxFuture<'static, bool>>,
+}
 
 pub(super) async fn refresh(explorer: &Views) {
     if !has_stake(explorer) || !explorer.state.follower.is_connected() {
         return;
     }
-    let mut read_at = explorer.names_age.lock().await;
-    let tip = explorer.state.snapshots.pool().tip;
-    // After a timeout the old names stay, so that a node that hangs delays only one request.
-    if *read_at != tip
-        && !matches!(
-            timeout(NODE_TIMEOUT, Box::pin(all_validators(explorer))).await,
-            Ok(Err(_))
-        )
-    {
-        *read_at = tip;
+    // The first reading may be that of an earlier block.
+    for _ in 0..2 {
+        let tip = explorer.state.snapshots.pool().tip;
+        let reading = current_reading(explorer, tip).await;
+        let ended = timeout_at(reading.deadline, reading.has_succeeded).await;
+        if ended.is_err() || reading.tip == tip {
+            return;
+        }
     }
+}
+
+/// Returns the reading that runs, or that has succeeded at this tip. Otherwise it begins one.
+async fn current_reading(explorer: &Views, tip: Option<Tip>) -> Reading {
+    let mut last = explorer.names_age.lock().await;
+    last.take_if(|it| {
+        let ended = it.has_succeeded.clone().now_or_never();
+        ended.is_some_and(|has_succeeded| !has_succeeded || it.tip != tip)
+    });
+    let reading = last.get_or_insert_with(|| {
+        let explorer = explorer.clone();
+        let task = tokio::spawn(async move { all_validators(&explorer).await.is_ok() });
+        Reading {
+            tip,
+            deadline: Instant::now() + NODE_TIMEOUT,
+            has_succeeded: task.map(|it| it.unwrap_or(false)).boxed().shared(),
+        }
+    });
+    reading.clone()
 }
 
 /// Returns whether a name is for something of its kind. An empty name removes one, whatever it was given to.

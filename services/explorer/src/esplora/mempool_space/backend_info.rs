@@ -53,7 +53,6 @@ pub(crate) struct BackendBody {
     #[serde(skip_serializing_if = "Option::is_none")]
     max_data_bytes: Option<u32>,
     /// Which writes a read of records includes by default. Unless that is `latest`, wallets wait for the block of a write.
-    #[schema(inline)]
     record_consistency: Consistency,
     /// The height of the last block.
     height: u32,

@@ -59,7 +59,9 @@ fn address(output: Option<&TxOut>) -> String {
 /// Returns the owner and the validator of the stake that an output holds.
 fn stake(explorer: &Views, output: Option<&TxOut>) -> (String, String) {
     let stake = output.and_then(program).filter(|_| has_stake(explorer));
-    let validator = stake.map(|it| it.delegate).filter(|it| it.is_key());
+    let validator = stake
+        .map(|it| it.delegate)
+        .filter(synod_seal::DelegateHash::is_key);
     (optional(stake.map(|it| it.owner)), optional(validator))
 }
 

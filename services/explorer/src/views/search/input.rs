@@ -146,9 +146,9 @@ fn clean(text: &str) -> String {
     let is_link = without(&text, "http://")
         .or(without(&text, "https://"))
         .is_some();
-    let text = without(&text, "bitcoin:").unwrap_or(text);
+    let whole = without(&text, "bitcoin:").unwrap_or(text);
     // A block's number is often written so.
-    let text = text.strip_prefix('#').unwrap_or(&text);
+    let text = whole.strip_prefix('#').unwrap_or(&whole);
     let text = text.split(['?', '#']).next().unwrap_or_default();
     let text = if is_link {
         text.rsplit('/').find(|it| !it.is_empty()).unwrap_or(text)
@@ -156,7 +156,8 @@ fn clean(text: &str) -> String {
         text
     };
     let text = without(text, "0x").unwrap_or_else(|| text.to_owned());
-    only_id(&text).map_or(text.clone(), str::to_owned)
+    let id = only_id(&text).or_else(|| only_id(&whole).filter(|_| !is_link));
+    id.map_or(text.clone(), str::to_owned)
 }
 
 /// Finds the one whole hash, outpoint or address among words and punctuation, as in `txid: 4a5e…a33b.`.

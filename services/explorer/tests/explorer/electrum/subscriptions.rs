@@ -151,8 +151,10 @@ async fn a_response_shows_what_the_node_acknowledged_and_follows_its_notificatio
         (json!([texts]), child.txid().to_string())
     };
     let (method, (overspending, txid)) = ("blockchain.transaction.broadcast_package", package(sat));
-    let errors = json!([{ "txid": txid, "error": "bad-txns-in-belowout" }]);
     let refused = client.call(method, overspending).await;
+    let error = refused["errors"][0]["error"].as_str().expect("a text");
+    assert!(error.starts_with("bad-txns-in-belowout, "), "{error}");
+    let errors = json!([{ "txid": txid, "error": error }]);
     assert_eq!(refused, json!({ "success": false, "errors": errors }));
     assert_eq!(client.of_script("unsubscribe", &script).await, true);
     assert_eq!(client.of_script("unsubscribe", &script).await, false);
