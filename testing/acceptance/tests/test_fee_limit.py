@@ -5,11 +5,12 @@ import socket
 import urllib.parse
 
 import pytest
+from embit.psbt import PSBT
 from embit.script import Witness, address_to_scriptpubkey
 from embit.transaction import Transaction, TransactionInput, TransactionOutput
 from synod_client import Network
 
-from network import PATIENCE_S, SOMEBODY, Person, Services, get, post, wait_for
+from network import PATIENCE_S, SOMEBODY, Person, Services, bearer, get, post, wait_for
 
 # Pays to the script OP_TRUE, so a spend needs no key.
 ANYONE = "bcrt1qft5p2uhsdcdc3l2ua4ap5qqfg4pjaqlp250x7us7a8qqhrxrxfsqseac85"
@@ -107,6 +108,18 @@ def test_an_orphan_keeps_its_limit_until_its_parent_arrives(network, query, stat
     assert post(f"{node}/v1/transactions?{query}", child.serialize().hex()).json["orphan"]
     assert post(f"{node}/v1/transactions", parent.serialize().hex()).status == 200
     assert get(f"{node}/v1/transactions/{child.txid().hex()}").status == status
+
+
+def test_the_wallet_service_sends_a_foreign_psbt_above_the_limit_only_when_it_is_told_to(network):
+    transaction, service = paying(network, LIMIT_SAT + 1), network.endpoints["wallet"]
+    witness, transaction.vin[0].witness = transaction.vin[0].witness, Witness([])
+    psbt = PSBT(transaction)
+    psbt.inputs[0].witness_utxo = TransactionOutput(COIN_SAT, address_to_scriptpubkey(ANYONE))
+    psbt.inputs[0].final_scriptwitness = witness
+    url, body = f"{service['url']}/v1/psbts/finalize", {"psbt": psbt.to_string(), "broadcast": True}
+    assert FIGURES in post(url, body, headers=bearer(service["token"])).text
+    assert post(f"{url}?allow_high_fee=true", body, headers=bearer(service["token"])).status == 200
+    network.mine()
 
 
 def test_a_refusal_for_a_low_fee_has_its_figures(network):

@@ -5,7 +5,8 @@ import re
 import pytest
 from synod_client import ControlError, Network
 
-from network import SOMEBODY
+from edited_spec import write_spec
+from network import SOMEBODY, Person, Services
 
 MAX_CHAIN = 25
 BODY = {"recipients": [{"address": SOMEBODY, "amount_sat": 10_000}]}
@@ -77,3 +78,24 @@ def test_the_preview_of_data_that_nodes_do_not_relay_is_refused(tmp_path):
         shop.call("POST", "/stores", {"store": "notes"})
         body = {"put": [{"key": "a", "value": "x" * 100}], "dry_run": True}
         assert refusal(shop, "/stores/notes/records", body).code == "tx-too-large"
+
+
+def test_a_higher_minimum_of_the_chain_spec_leaves_the_key_free(tmp_path):
+    arguments = ["--preset=regtest", "--mine=manual", "--nodes=1"]
+    write_spec(tmp_path, {}, *arguments)
+    spec = tmp_path / "data/network.toml"
+    spec.write_text("min_fee_sat_kvb = 5000\n" + spec.read_text())
+    with Network.up(tmp_path, *arguments, "--wallet=shop=1btc") as network:
+        wallet = network.wallet("shop")
+        assert codes(wallet, WAYS[3:], fee_rate_sat_vb=2) == {"fee-too-low"}
+        assert wallet.call("POST", "/payments", BODY | {"fee_rate_sat_vb": 6}, "order")["state"] == "pending"
+
+
+def test_a_psbt_that_could_not_be_written_leaves_its_key_free(tmp_path):
+    with Network.up(tmp_path, "--test", "--nodes=1", "--wallet=shop=1btc") as network:
+        user = Person(tmp_path, Services(network.endpoints))
+        user.environment["SYNOD_DATA"] = str(tmp_path / "data")
+        create = ["synod-wallet", "-w", "shop", "psbt", "create", "--to", f"{SOMEBODY}:10000", "--request-id", "order", "-o"]
+        user.run(*create, "missing/order.psbt", code=1)
+        user.run(*create, "order.psbt")
+        assert (tmp_path / "order.psbt").stat().st_size > 0

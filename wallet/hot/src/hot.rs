@@ -433,6 +433,15 @@ impl HotWallet {
         Ok(())
     }
 
+    /// As [`Self::release`], for a draft whose PSBT nobody has received. Its request may then be repeated.
+    ///
+    /// # Errors
+    /// [`HotError::NotFound`] when there is no such draft.
+    pub async fn release_unwritten(&self, payment: i64) -> Result<(), HotError> {
+        self.store.allow_retry(payment).await?;
+        self.release(payment).await
+    }
+
     /// As [`Self::release`], for the draft with this txid.
     ///
     /// # Errors

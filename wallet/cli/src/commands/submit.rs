@@ -210,7 +210,7 @@ pub(super) async fn release_on_failure(
 /// Releases a draft. If that fails, its hold on the coins expires.
 async fn release(hot: &HotSession, draft: i64) {
     if let Ok(wallet) = hot.wallet().await {
-        let _ = wallet.release(draft).await;
+        let _ = wallet.release_unwritten(draft).await;
     }
 }
 

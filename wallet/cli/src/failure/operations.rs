@@ -23,7 +23,7 @@ impl IntoFailure for StakingError {
             Self::NothingFree(_) => plain.hint("`synod-wallet stake status` shows when unbonding ends"),
             Self::NotBonded(_) | Self::UnknownOutput(_) | Self::NoRegistration | Self::SeveralRegistrations => plain.hint("`synod-wallet stake status` lists the stake"),
             Self::EarlyUnbonding(_, safe) => plain.hint(format!("wait until block {safe}")),
-            Self::SlashedValidator(_) | Self::UnknownValidator(_) | Self::OwnedValidator(_) | Self::LastValidator => plain.hint(
+            Self::SlashedValidator(_) | Self::UnknownValidator(_) | Self::LastValidator => plain.hint(
                 "the explorer's page /validators lists the keys; --allow-any-validator skips this check",
             ),
             _ => plain,

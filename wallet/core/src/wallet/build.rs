@@ -188,13 +188,15 @@ pub enum BuildError {
     HeldCoin(OutPoint),
     /// A coin was named that a block made too recently.
     #[error(
-        "coin {coin} is a coinbase output and cannot be spent before it has {maturity} confirmations"
+        "coin {coin} is a coinbase output and cannot be spent before it has {maturity} confirmations; block {first_height} is the first that can spend it"
     )]
     ImmatureCoin {
         /// The coin.
         coin: OutPoint,
         /// The confirmations that it needs.
         maturity: u32,
+        /// The first block that can spend it.
+        first_height: u32,
     },
     /// The wallet's descriptor has no recovery path of this number.
     #[error(
@@ -209,7 +211,7 @@ pub enum BuildError {
     },
     /// The payment needs coins that are too recent for the recovery path.
     #[error(
-        "{} are still timelocked: the recovery path spends only coins with {}; the next coin unlocks in {}",
+        "{} are still timelocked: the recovery path spends only coins with {}; the next coin unlocks in {}, and block {first_height} can spend it",
         format_amount(*locked_sat),
         counted(usize::from(*confirmations), "confirmation"),
         counted(*blocks_left as usize, "block")
@@ -221,6 +223,8 @@ pub enum BuildError {
         confirmations: u16,
         /// The blocks until the first of those coins can be spent.
         blocks_left: u32,
+        /// The first block that can spend that coin.
+        first_height: u32,
     },
     /// The payment is signed and has not reached the network.
     #[error("payment {0} has not been sent yet, so there is nothing to replace")]

@@ -154,6 +154,7 @@ impl Wallet {
                 return Err(BuildError::ImmatureCoin {
                     coin: coin.outpoint,
                     maturity: self.coinbase_maturity(),
+                    first_height: coin.height.unwrap_or(0) + self.coinbase_maturity(),
                 });
             }
         }

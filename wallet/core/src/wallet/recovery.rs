@@ -67,8 +67,10 @@ impl Wallet {
         let locked = coins.extract_if(.., |coin| self.blocks_left(coin, timelock) > 0);
         let locked: Vec<&Coin> = locked.collect();
         let waits = locked.iter().map(|coin| self.blocks_left(coin, timelock));
+        let blocks_left = waits.min()?;
         Some(BuildError::Timelocked {
-            blocks_left: waits.min()?,
+            blocks_left,
+            first_height: self.height() + blocks_left + 1,
             locked_sat: locked.iter().map(|coin| coin.output.value.to_sat()).sum(),
             confirmations: timelock.0,
         })

@@ -281,7 +281,10 @@ fn coinbase_maturity_follows_the_network_parameter() {
                     assert!(lock <= tip, "{lock}");
                 }
                 Err(error) if is_named => {
-                    let text = format!("before it has {maturity} confirmations");
+                    let text = format!(
+                        "{maturity} confirmations; block {} is the first that can spend it",
+                        10 + maturity
+                    );
                     assert!(error.to_string().ends_with(&text), "{error}");
                 }
                 Err(_) => {}

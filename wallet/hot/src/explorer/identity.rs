@@ -35,6 +35,7 @@ pub struct NetworkIdentity {
 pub(super) struct ReportedCoin {
     ticker: Option<Ticker>,
     allocation: Option<Allocation>,
+    min_fee: Option<u32>,
     /// Whether another request would add nothing. An explorer may not have reached its node, or block 1, yet.
     is_complete: bool,
 }
@@ -147,6 +148,7 @@ impl Explorer {
         *self.reported_coin() = ReportedCoin {
             ticker: network.and_then(|it| it.ticker.as_ref()?.parse().ok()),
             allocation: network.and_then(|it| it.allocation),
+            min_fee: network.and_then(|it| it.min_fee_sat_kvb),
             is_complete: network.is_none_or(|it| it.chain_id.is_some() && it.allocation.is_some()),
         };
         Ok(identity)
@@ -168,6 +170,11 @@ impl Explorer {
     /// Returns the name of the network's coin without a request. It is known once a wallet has synced.
     pub fn last_ticker(&self) -> Option<Ticker> {
         self.reported_coin().ticker
+    }
+
+    /// Returns the minimum fee rate of the chain spec without a request. It is known once a wallet has synced.
+    pub(crate) fn last_min_fee(&self) -> Option<u32> {
+        self.reported_coin().min_fee
     }
 
     /// Returns the name of the network's coin; `None` also if the explorer does not respond.

@@ -193,6 +193,12 @@ impl Store {
         .await
     }
 
+    /// Allows the request of a draft another attempt.
+    pub(crate) async fn allow_retry(&self, draft: i64) -> Result<(), StoreError> {
+        let update = "UPDATE requests SET is_single = 0 WHERE request = (SELECT request FROM payments WHERE id = ? AND state = 'draft')";
+        self.run(sqlx::query(update).bind(draft)).await.map(drop)
+    }
+
     /// Counts the signed payments without an error that were stored in the last `seconds`.
     pub(crate) async fn count_in_flight(&self, seconds: u32) -> Result<u32, StoreError> {
         let query = "SELECT count(*) FROM payments WHERE state = 'signed' AND error IS NULL AND coalesce(stored_at, created_at) > ?";

@@ -26,6 +26,14 @@ use crate::{
     problems::{PsbtProblem, RestoredPaymentProblem, WalletProblem},
 };
 
+/// The override of the fee limit.
+#[derive(Debug, Clone, Copy, serde::Deserialize, utoipa::IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct FeeQuery {
+    /// Broadcasts a fee above 10,000 sat/vB. A PSBT that one of the wallets has created needs no override.
+    allow_high_fee: Option<bool>,
+}
+
 /// Finalize a fully signed PSBT
 ///
 /// No wallet is needed, unless a signer has returned only its signatures: the wallet that created the PSBT then adds the rest.
@@ -38,7 +46,7 @@ use crate::{
     operation_id = "finalizePsbt",
     tag = "wallets",
     security(("bearer" = [])),
-    params(("Idempotency-Key" = Option<String>, Header, description = "Idempotency key, up to 128 printable characters."), TimelockQuery),
+    params(("Idempotency-Key" = Option<String>, Header, description = "Idempotency key, up to 128 printable characters."), TimelockQuery, FeeQuery),
     request_body = FinalizePsbt,
     responses(
         (status = 200, description = "The transaction; with `broadcast` it has reached the network.", body = FinalizedPsbt),
@@ -51,6 +59,7 @@ pub(crate) async fn finalize(
     State(state): State<AppState>,
     headers: HeaderMap,
     Query(timelocks): Query<TimelockQuery>,
+    Query(limit): Query<FeeQuery>,
     Json(body): Json<FinalizePsbt>,
 ) -> Result<(HeaderMap, Json<FinalizedPsbt>), ApiError> {
     let mut signed = read(&body.psbt)?;
@@ -72,7 +81,7 @@ pub(crate) async fn finalize(
         headers.insert("idempotent-replayed", HeaderValue::from_static("true"));
     } else {
         if body.broadcast {
-            Box::pin(broadcast(&state, &transaction, timelocks)).await?;
+            Box::pin(broadcast(&state, &transaction, timelocks, limit)).await?;
         }
         if let Some(keyed) = keyed {
             keyed.finish().await?;
@@ -112,11 +121,15 @@ async fn broadcast(
     state: &AppState,
     transaction: &Transaction,
     timelocks: TimelockQuery,
+    limit: FeeQuery,
 ) -> Result<(), ApiError> {
     let explorer = state.wallets.explorer();
     let work = Work::Psbt(unsigned_txid(transaction.clone()));
     let mut round = state.wallets.complete_round(work).await?;
-    let mut fee = Fee::Unchecked;
+    let mut fee = match limit.allow_high_fee {
+        Some(true) => Fee::Checked,
+        _ => Fee::Unchecked,
+    };
     while let Some(wallet) = round.try_next().await? {
         let checked =
             wallet

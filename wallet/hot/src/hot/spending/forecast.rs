@@ -102,6 +102,7 @@ impl HotWallet {
         usage: Use,
     ) -> Result<Option<u32>, HotError> {
         let stored = self.store.min_fee().await?;
+        let stored = stored.or_else(|| explorer?.last_min_fee());
         // A flood raises the minimum of a network without fees, but not its estimates.
         let is_low =
             rate == FeeRate::ZERO || rate < sufficient_rate(stored.unwrap_or(DEFAULT_MIN_FEE));
