@@ -28,12 +28,13 @@ export type WebhookMessage = {
 export class Inbox extends EventStream<WebhookMessage> {
     /**
      * @param {import('./explorer.js').Explorer | import('./wallet.js').Wallet} service
-     * @param {{ address?: string, confirmations?: number, host?: string }} options
+     * @param {{ address?: string, confirmations?: number, topics?: string[], host?: string }} options
      * @returns {Promise<Inbox>}
      */
     static listen(service: import("./explorer.js").Explorer | import("./wallet.js").Wallet, options: {
         address?: string;
         confirmations?: number;
+        topics?: string[];
         host?: string;
     }): Promise<Inbox>;
     constructor(close: () => void);

@@ -18,7 +18,10 @@ export interface components {
             /** @description Its id, which is also the `cursor` of the events after it. */
             id: string;
             payout?: components["schemas"]["Payout"] | null;
-            /** @description The kind of object and its state, such as `deposit.settled` or `payout.cancelled`. */
+            /**
+             * @description The kind of object and its state, such as `deposit.settled` or `payout.cancelled`. A confirmed withdrawal or payout
+             *     also gets `withdrawal.settled` or `payout.settled`. `withdrawal.removed` ends one without a key that has turned out to be none.
+             */
             type: string;
             withdrawal?: components["schemas"]["Withdrawal"] | null;
         };
@@ -224,7 +227,7 @@ export interface components {
             response_status?: number | null;
             /**
              * Format: int64
-             * @description Its position among the messages of the webhook, from 1.
+             * @description Its position among the messages of the webhook, from 1; 0 for a test message.
              */
             sequence: number;
             /** @description Its delivery status. */
@@ -851,6 +854,8 @@ export interface components {
             /** @description The `Idempotency-Key` or `--request-id` that it was created with. */
             request_id?: string | null;
             requested_by?: components["schemas"]["TokenName"] | null;
+            /** @description True when its block is irreversible: final, or under `pow` with 6 confirmations. Its state stays `confirmed`. */
+            settled: boolean;
             /** @description Its state. */
             state: components["schemas"]["PayoutState"];
             txid?: components["schemas"]["HashHex"] | null;
@@ -1537,7 +1542,7 @@ export interface components {
              */
             unbonding_blocks: number;
         };
-        /** @description A subscription to all payments of a wallet. */
+        /** @description A subscription to the events of a wallet. */
         WalletWebhook: {
             /**
              * Format: int64
@@ -1620,6 +1625,8 @@ export interface components {
             /** @description The `Idempotency-Key` or `--request-id` that it was created with. */
             request_id?: string | null;
             requested_by?: components["schemas"]["TokenName"] | null;
+            /** @description True when its block is irreversible: final, or under `pow` with 6 confirmations. Its state stays `confirmed`. */
+            settled: boolean;
             /** @description Its state. */
             state: components["schemas"]["WithdrawalState"];
             txid?: components["schemas"]["HashHex"] | null;

@@ -191,9 +191,18 @@ export class Wallet extends WebhookService {
     /**
      * The events of deposits, withdrawals and payouts after the one with this id, oldest first.
      * @param {string} [after]
+     * @param {{ type?: string }} [options] Such as `deposit.settled,payout.*`.
      * @returns {Promise<schemas.AccountEvent[]>}
      */
-    accountEvents(after?: string): Promise<schemas.AccountEvent[]>;
+    accountEvents(after?: string, options?: {
+        type?: string;
+    }): Promise<schemas.AccountEvent[]>;
+    /**
+     * The deposit with the id `TXID:VOUT`.
+     * @param {string} id
+     * @returns {Promise<schemas.Deposit>}
+     */
+    deposit(id: string): Promise<schemas.Deposit>;
     /**
      * Scans its addresses again, until `gapLimit` in a row are unused.
      * @param {{ gapLimit?: number }} [options]
@@ -233,6 +242,11 @@ export class Wallet extends WebhookService {
      * @param {string} passphrase
      */
     unlock(passphrase: string): Promise<void>;
+    /**
+     * Has the service forget its keys.
+     * @returns {Promise<void>}
+     */
+    lock(): Promise<void>;
     /**
      * Confirms that all requests since its backup were repeated; its payout queue then pays again.
      * @returns {Promise<schemas.PayoutQueue>}
@@ -361,7 +375,7 @@ export class Wallet extends WebhookService {
      */
     events(): Promise<EventStream<schemas.FullWalletEvent>>;
     /**
-     * Has its payments posted to a URL. Only this response contains the secret.
+     * Has its events posted to a URL. `topics` is required, such as `['deposit', 'withdrawal', 'payout']`. Only this response has the secret.
      * @param {string} url
      * @param {{ confirmations?: number, topics?: string[] }} [options]
      * @returns {Promise<schemas.WalletWebhook>}
@@ -376,7 +390,8 @@ export class Wallet extends WebhookService {
      */
     webhooks(): Promise<schemas.WalletWebhook[]>;
     /**
-     * Adds a webhook whose messages the test reads. A remote network reaches the test at `host`, by default $SYNOD_INBOX_HOST.
+     * Adds a webhook whose messages the test reads, by default those of the topic `payment`.
+     * A remote network reaches the test at `host`, by default $SYNOD_INBOX_HOST.
      * @param {{ confirmations?: number, topics?: string[], host?: string }} [options]
      */
     inbox(options?: {

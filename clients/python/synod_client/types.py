@@ -353,7 +353,7 @@ class WalletStakeTerms(TypedDict):
 
 
 class WalletWebhook(TypedDict):
-    """A subscription to all payments of a wallet."""
+    """A subscription to the events of a wallet."""
 
     confirmations: int
     id: int
@@ -752,6 +752,7 @@ class Withdrawal(TypedDict):
     references: NotRequired[list[OutputReference]]
     request_id: NotRequired[str | None]
     requested_by: NotRequired[TokenName | None]
+    settled: bool
     state: Literal['draft', 'unsent', 'pending', 'confirmed', 'suspended', 'cancelled']
     txid: NotRequired[str | None]
 
@@ -800,6 +801,7 @@ class Payout(TypedDict):
     reference: NotRequired[str | None]
     request_id: NotRequired[str | None]
     requested_by: NotRequired[TokenName | None]
+    settled: bool
     state: Literal[
         'queued', 'cancelled', 'draft', 'unsent', 'pending', 'confirmed', 'failed'
     ]

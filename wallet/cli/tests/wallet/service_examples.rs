@@ -6,7 +6,7 @@ use crate::{running::Running, support::address};
 
 /// Operations that need the caller's own device, receiver, transaction, backup, cold wallet or taproot coins, or never end. Those on stores need a real
 /// explorer, and run in the tests of `synod`.
-const NEED_OWN_DATA: [&str; 11] = [
+const NEED_OWN_DATA: [&str; 12] = [
     "/payout-queue/sweep",
     "/webhooks",
     "{token_id}",
@@ -14,13 +14,14 @@ const NEED_OWN_DATA: [&str; 11] = [
     "{txid}",
     "{payment}",
     "{payout}",
+    "{deposit}",
     "/signers",
     "/restore",
     "/events",
     "/stores",
 ];
 /// The operations that depend on each other, in order; all others follow `createWallet`.
-const LAST: [&str; 12] = [
+const LAST: [&str; 14] = [
     "unloadTestWallet",
     "loadTestWallet",
     "sweepKeys",
@@ -31,6 +32,8 @@ const LAST: [&str; 12] = [
     "createStakePsbts",
     "unbondStake",
     "withdrawStake",
+    "lockWallet",
+    "unlockWallet",
     "renameWallet",
     "deleteWallet",
 ];

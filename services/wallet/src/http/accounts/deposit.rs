@@ -39,5 +39,8 @@ pub(crate) async fn show(
     let wallet = state.wallets.find(&name).await?;
     let accounts = wallet.accounts(state.wallets.explorer()).await?;
     let found = accounts.deposit(id).await.map_err(of_hot)?.map(Json);
-    found.ok_or_else(|| of_hot(HotError::NotFound(format!("deposit {id}"))))
+    found.ok_or_else(|| {
+        of_hot(HotError::NotFound(format!("deposit {id}")))
+            .with_hint("GET /v1/wallets/{name}/deposits lists the wallet's deposits.")
+    })
 }
