@@ -20,7 +20,7 @@ from exchange.deployment import PAYING_WALLETS, Deployment
 from exchange.faults import Faults
 from exchange.journal import ACCEPTED, Journal
 from exchange.transports import send
-from network import wait_for
+from network import post, wait_for
 
 ENGINE = os.environ.get("SYNOD_EXCHANGE_ENGINE", "pow")
 SEED = int(os.environ.get("SYNOD_EXCHANGE_SEED", "1"))
@@ -61,6 +61,14 @@ def run_with_faults(pool, clients, faults, calm):
         faults.deployment.mine()
     for client in running:
         client.result()
+
+
+def resend_over_rpc(deployment):
+    """As in Bitcoin Core, the payments of JSON-RPC that the mempool has lost are sent again when their wallet is loaded."""
+    deployment.settle()
+    for method in "unloadwallet", "loadwallet":
+        response = post(deployment.rpc.url, {"id": 1, "method": method, "params": ["core"]}, headers=deployment.rpc_auth).json
+        assert response["error"] is None, response
 
 
 def finish_payouts(deployment, journal):
@@ -112,6 +120,7 @@ def test_an_exchange_keeps_its_money_right(tmp_path):
         clients[0].amend_batch("cancel")
         run_with_faults(pool, clients, Faults(SEED, deployment, journal), calm)
         deployment.mine()
+        resend_over_rpc(deployment)
         finish_payouts(deployment, journal)
         spend_concurrently(pool, clients, journal)
         deployment.settle()
