@@ -11,7 +11,7 @@ use crate::{
     },
 };
 
-/// What has no events for now.
+/// The objects whose events an open restore holds back.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Holds {
     /// Until the step `addresses`, a deposit may lack the label that says whose it is.
