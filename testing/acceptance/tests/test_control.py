@@ -11,7 +11,7 @@ from network import get, wait_for
 from reader import Reader
 
 PAGE = "docs/network.md"
-SECTION = "Control a network"
+SECTION = "Make things go wrong"
 
 
 @pytest.fixture

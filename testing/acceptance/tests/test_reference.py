@@ -112,7 +112,8 @@ def test_every_guarantee_names_tests_that_exist():
     sources += (ROOT / "testing/acceptance/tests").glob("test_*.py")
     defined = {name for file in sources for name in re.findall(r"(?:fn|def) (\w+)\(", file.read_text())}
     page = re.sub(r"\[([^]]*)\]\([^)]*\)", r"\1", (DOCS / "guarantees.md").read_text())
-    claims = re.findall(r"^### (.*)", page, re.M) + re.findall(r"^\| (?!case )(.*?) \|", page, re.M)
+    cases = page.split("\n## When a node discards blocks\n")[1]
+    claims = re.findall(r"^### (.*)", page, re.M) + re.findall(r"^\| (?!case )(.*?) \|", cases, re.M)
     rows = re.findall(r"^\| (.*) \| (?!tests )(.*) \|$", (ROOT / "testing/guarantees.md").read_text(), re.M)
     assert claims and [claim for claim, _ in rows] == claims
     for claim, tests in rows:
