@@ -19,6 +19,8 @@ TOO_EARLY = {
     "--branch heir": 5,
     "--branch sender": 5,
 }
+# Stories that tell their readers to follow another story first.
+FOLLOWS = {"lost-key": "shared-wallet"}
 
 
 @pytest.fixture
@@ -99,6 +101,8 @@ def title(part):
 def test_the_commands_of_a_page_work_one_after_the_other(part, reader):
     for name, text in documented.files(part).items():
         (reader.shell.folder / name).write_text(text)
+    if part.name in FOLLOWS:
+        type_all(reader, documented.typed_in(documented.part(FOLLOWS[part.name])))
     if part.kind == "story":
         return type_all(reader, documented.typed_in(part))
     for section, commands in itertools.groupby(documented.typed_in(part), lambda it: it.section):

@@ -152,7 +152,7 @@ ASCII_ONLY = {"the name of a wallet", "name of a store"}
 
 def documented_limit(row):
     table = (ROOT / "docs/reference/limits.md").read_text()
-    ((number, unit),) = re.findall(rf"^\| [\w ]+ \| {re.escape(row)} \| (?:1 to )?([\d,]+) (characters|bytes)", table, re.M)
+    ((number, unit),) = re.findall(rf"^\| {re.escape(row)} \| (?:1 to )?([\d,]+) (characters|bytes)", table, re.M)
     return int(number.replace(",", "")), unit
 
 
