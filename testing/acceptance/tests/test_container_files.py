@@ -51,8 +51,8 @@ def test_every_engine_has_a_profile():
         assert (services[engine]["profiles"], services[engine]["environment"]["ENGINE"]) == ([engine], engine)
 
 
-def test_the_image_has_every_program_of_the_readme_that_is_built_with_the_workspace():
-    listed = re.findall(r"^\| `(synod[a-z-]*)` \|", (ROOT / "README.md").read_text(), re.M)
+def test_the_image_has_every_program_of_the_manual_that_is_built_with_the_workspace():
+    listed = re.findall(r"^\| `(synod[a-z-]*)` \|", (ROOT / "docs/introduction.md").read_text(), re.M)
     assert set(programs_of_image()) == set(listed) - {"synod-lightning"}
 
 
