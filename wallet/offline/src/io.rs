@@ -169,9 +169,11 @@ pub fn check_output(path: Option<&Path>, force: bool) -> Result<(), Failure> {
     taken.map_or(Ok(()), |path| Err(file_exists(path)))
 }
 
-fn file_exists(path: &Path) -> Failure {
+/// Returns the refusal to overwrite an output file.
+pub(crate) fn file_exists(path: &Path) -> Failure {
     let message = format!("{} already exists", path.display());
-    Failure::new(Exit::Refused, "file-exists", message).hint("--force")
+    Failure::new(Exit::Refused, "file-exists", message)
+        .hint("choose another name with -o, or overwrite the file with --force")
 }
 
 /// Returns whether standard input is a terminal.

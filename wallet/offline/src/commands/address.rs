@@ -9,7 +9,7 @@ use synod_wallet_core::{
 };
 
 use super::{
-    Session,
+    PublicWallet, Session, read_public_wallet,
     signer::{self, ShowArgs},
 };
 use crate::{
@@ -90,7 +90,7 @@ fn new(session: &Session) -> Result<Output, Failure> {
             .hint("`synod-wallet(hot) address new` tracks them; `synod-wallet address list` lists addresses by index"));
     }
     let mut keystore = session.keystore()?;
-    // The first address stands for the wallet's name, so no payer gets it.
+    // Address 0 receives the payments that are sent to the wallet's name, so it is never given to a payer.
     let index = keystore.payload().revealed().external.max(1);
     let address = keystore
         .descriptors()?
@@ -123,33 +123,57 @@ fn list(session: &Session, args: &ListArgs) -> Result<Output, Failure> {
     Ok(Output::new(data, table(rows)))
 }
 
-/// Finds an address among the first indices of both keychains.
+/// Finds an address among the first indices of both keychains. If no wallet is selected, all are searched.
 ///
 /// # Errors
 /// [`Exit::NotFound`] when it is not there.
 pub fn verify(session: &Session, args: &VerifyArgs) -> Result<Output, Failure> {
     let wanted = parse_address(&args.address)?;
-    let (public, script) = (session.public_wallet()?, wanted.script_pubkey());
-    if let Some(place) =
-        check_or_find_position(&public.descriptors, &script, session.position, args.limit)
-    {
+    let (wallets, script) = (searched_wallets(session)?, wanted.script_pubkey());
+    for public in &wallets {
+        let Some(place) =
+            check_or_find_position(&public.descriptors, &script, session.position, args.limit)
+        else {
+            continue;
+        };
         let (index, is_change) = (place.index, place.keychain == KeychainKind::Internal);
         let what = if is_change { "change" } else { "receiving" };
+        let (address, name) = (wanted.to_string(), public.name.as_str());
         let text = format!(
-            "{}\nis {what} address {index} of '{}'",
-            grouped(&wanted.to_string()),
-            public.name.as_str()
+            "{}\nis {what} address {index} of '{name}'",
+            grouped(&address)
         );
-        let data = json!({"address": wanted.to_string(), "index": index, "is_change": is_change});
+        let data =
+            json!({"address": address, "index": index, "is_change": is_change, "wallet": name});
         return Ok(Output::new(data, text));
     }
+    let (searched, hint) = match &wallets[..] {
+        [only] => (
+            format!("'{}'", only.name.as_str()),
+            "search further with --limit N",
+        ),
+        _ => (
+            "any wallet in the directory".to_owned(),
+            "select its wallet with -w NAME, or search further with --limit N",
+        ),
+    };
     let message = format!(
-        "the address is not among the first {} of '{}'",
-        args.limit,
-        public.name.as_str()
+        "the address is not among the first {} of {searched}",
+        args.limit
     );
-    Err(Failure::new(Exit::NotFound, "address-not-found", message)
-        .hint("search further with --limit N"))
+    Err(Failure::new(Exit::NotFound, "address-not-found", message).hint(hint))
+}
+
+/// Returns the selected wallet. If there are several and none is selected, returns all that can be read.
+fn searched_wallets(session: &Session) -> Result<Vec<PublicWallet>, Failure> {
+    match session.public_wallet() {
+        Err(failure) if failure.code() == "wallet-ambiguous" => {
+            let read = |(name, kind)| read_public_wallet(&session.home, name, kind).ok();
+            let all = session.home.wallets()?.into_iter();
+            Ok(all.filter_map(read).collect())
+        }
+        selected => Ok(vec![selected?]),
+    }
 }
 
 /// Draws an address as a QR code for the terminal.
@@ -170,7 +194,7 @@ pub fn qr(args: &QrArgs) -> Result<Output, Failure> {
     Ok(Output::new(data, format!("{drawn}\n{}", grouped(&address))))
 }
 
-/// Draws a text for the terminal as a QR code that holds as much as it can: for screens, not for paper.
+/// Draws a text as a QR code for the terminal. The error correction is the lowest, which is enough on a screen.
 ///
 /// # Errors
 /// When the text is too long for a code.

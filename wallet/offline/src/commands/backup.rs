@@ -19,7 +19,7 @@ use crate::{
     exit::{Exit, Failure},
     hints::quote,
     home::{Home, Scratch, WalletKind, WalletName},
-    io::input_failure,
+    io::{file_exists, input_failure},
     output::Output,
 };
 
@@ -145,12 +145,10 @@ fn password(session: &Session, public: &PublicWallet) -> Result<Zeroizing<String
 }
 
 fn unwritable(path: &Path, error: &io::Error) -> Failure {
-    let path = path.display();
     if error.kind() == ErrorKind::AlreadyExists {
-        let message = format!("{path} already exists");
-        return Failure::new(Exit::Refused, "file-exists", message).hint("--force overwrites it");
+        return file_exists(path);
     }
-    let message = format!("cannot write {path}: {error}");
+    let message = format!("cannot write {}: {error}", path.display());
     Failure::new(Exit::Internal, "file-io", message)
 }
 

@@ -141,7 +141,13 @@ pub(super) async fn get(hot: &HotSession, args: GetArgs) -> Result<Output, Failu
             path,
             format!("{:#}\n", json!(response)).as_bytes(),
             args.force,
-        )?;
+        )
+        .map_err(|error| match error.code() {
+            "file-exists" => {
+                error.hint("choose another name with --proof, or overwrite the file with --force")
+            }
+            _ => error,
+        })?;
     }
     if !hot.as_json {
         let (state, writer) = (word(record.state), displayable(&record.writer));

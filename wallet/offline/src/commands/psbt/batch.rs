@@ -20,8 +20,11 @@ use synod_wallet_core::{
 };
 
 use super::{
-    OutputArgs, Session, SignArgs, is_prompted, missing_signatures, output::Encoding, render,
-    shared, sign::check_warnings, sign_shared::known_revealed,
+    OutputArgs, Session, SignArgs, is_prompted, missing_signatures,
+    output::Encoding,
+    render, shared,
+    sign::check_warnings,
+    sign_shared::{known_revealed, report_signed},
 };
 use crate::{
     exit::{Exit, Failure},
@@ -72,9 +75,11 @@ pub(super) fn sign(
         return Err(unsupported("--signer"));
     }
     let shared = shared::find(session, &psbts[0])?;
+    let mut signers = Vec::new();
     let (descriptors, revealed, keys, mut keystores) = if let Some(shared) = &shared {
         let missing = missing_signatures(&psbts[0], shared).max(1);
         let unlocked = shared.without_signed(&psbts[0]).unlock(session, missing)?;
+        signers = unlocked.names;
         let keys: Box<dyn Signer> = Box::new(unlocked.keys);
         (
             shared.public.descriptors.clone(),
@@ -125,10 +130,17 @@ pub(super) fn sign(
     for approved in approved {
         signed.push(keys.sign(approved)?.psbt);
     }
-    let data = json!({"is_complete": check_complete(&signed, args.require_complete)?});
-    // Security: durable before the signatures leave, so that a second version is always noticed.
+    let is_complete = check_complete(&signed, args.require_complete)?;
+    // Security: the record is saved before the signatures are returned, so that a conflicting transaction is always detected.
     for keystore in &keystores {
         keystore.save()?;
+    }
+    let mut data = json!({"is_complete": is_complete});
+    if let Some(shared) = &shared {
+        let missing = signed.iter().map(|it| missing_signatures(it, shared));
+        let missing = missing.max().unwrap_or(0);
+        report_signed(shared, &signers, missing, is_complete);
+        data["missing_signatures"] = json!(missing);
     }
     Ok(batch_output(&signed, &args.output, data)?.warn_all(warnings.into_values()))
 }
@@ -168,7 +180,7 @@ pub(super) fn check_complete(psbts: &[Psbt], is_required: bool) -> Result<bool, 
     }
 }
 
-/// Renders the totals of a batch, after the full review of each transaction that they do not describe.
+/// Renders the full review of each transaction that is not internal, and then the totals of the batch.
 pub fn render_batch(session: &Session, reviews: &[Review]) -> String {
     let sum =
         |of: fn(&Review) -> u64| format_btc(reviews.iter().map(of).fold(0, u64::saturating_add));

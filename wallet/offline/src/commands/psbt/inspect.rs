@@ -20,7 +20,7 @@ use crate::{
 const UNCHECKED_HISTORY: &str = "whether this replaces or repeats a transaction that was signed before: the keystore is locked, \
     and `psbt sign` unlocks it";
 
-/// What the keystores that would sign remember.
+/// What the signers' keystores have recorded: the transactions that they signed, and the addresses in use.
 #[derive(Debug, Default)]
 struct Memory {
     signed: Vec<SignedRecord>,
@@ -58,9 +58,7 @@ pub fn inspect(
     for line in unchecked {
         text = format!("{text}\nunchecked    {line}");
     }
-    if let [only] = &reviews[..]
-        && let Some(missing) = only.missing_signatures()
-    {
+    if let Some(missing) = reviews.iter().filter_map(Review::missing_signatures).max() {
         data["missing_signatures"] = json!(missing);
         text = format!("{text}\n{}", missing_text(missing, is_complete));
     }

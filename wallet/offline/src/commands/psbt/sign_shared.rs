@@ -42,23 +42,34 @@ pub(super) fn run(
     )?;
     let missing = missing_signatures(&signed.psbt, shared);
     let is_complete = psbt::finalize(signed.psbt.clone()).is_ok();
-    let (name, signers) = (shared.public.name.as_str(), unlocked.names.join(", "));
-    let standing = missing_text(missing, is_complete);
-    errln!("signed for '{name}' with the keys of {signers}; {standing}");
+    let status = report_signed(shared, &unlocked.names, missing, is_complete);
     if args.require_complete && !is_complete {
-        return Err(Failure::new(Exit::Incomplete, "psbt-incomplete", standing));
+        return Err(Failure::new(Exit::Incomplete, "psbt-incomplete", status));
     }
     let refused = unlocked.refused.iter();
     warnings.extend(refused.map(|name| format!("wrong password for '{name}': it did not sign")));
     let data = json!({
-        "signed_inputs": signed.inputs, "is_complete": is_complete, "wallet": name,
+        "signed_inputs": signed.inputs, "is_complete": is_complete, "wallet": shared.public.name.as_str(),
         "signed_by": unlocked.names, "missing_signatures": missing,
     });
     Ok(psbt_output(&signed.psbt, &args.output, data)?.warn_all(warnings))
 }
 
-/// Signs a PSBT of a shared wallet with the keystores that are open, where `approve` lets its review pass, and remembers
-/// that in each; returns the warnings too.
+/// Prints who has signed and how many signatures are still missing, and returns the text about the missing ones.
+pub(super) fn report_signed(
+    shared: &SharedWallet,
+    signers: &[String],
+    missing: usize,
+    is_complete: bool,
+) -> String {
+    let (name, signers) = (shared.public.name.as_str(), signers.join(", "));
+    let status = missing_text(missing, is_complete);
+    errln!("signed for '{name}' with the keys of {signers}; {status}");
+    status
+}
+
+/// Signs a PSBT of a shared wallet with the unlocked keystores, if `approve` accepts its review. Each keystore records the
+/// transaction. Returns the signed PSBT and the review's warnings.
 ///
 /// # Errors
 /// When `approve` refuses, or a keystore cannot be written.
@@ -84,13 +95,13 @@ pub fn sign_shared(
         let payload = keystore.payload_mut();
         payload.raise_shared_revealed(descriptors, revealed);
         payload.remember_signed(record.clone());
-        // Security: durable before the signature leaves, so that a second version is always noticed.
+        // Security: the record is saved before the signature is returned, so that a conflicting transaction is always detected.
         keystore.save()?;
     }
     Ok((signed, warnings))
 }
 
-/// Returns how many addresses of a shared wallet its signers have seen in use, so that their limit on change moves with the wallet.
+/// Returns how many addresses of a shared wallet its signers have seen in use. A review refuses change far beyond these.
 pub(super) fn known_revealed(descriptors: &Descriptors, keystores: &[Keystore]) -> Revealed {
     keystores
         .iter()
