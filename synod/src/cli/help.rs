@@ -62,7 +62,8 @@ pub(super) fn brief(command: Command) -> Command {
         .mut_subcommand("up", |up| show_only(up, COMMON_UP))
 }
 
-/// Inserts the subcommand that only reads where none is given, and completes other spellings.
+/// Expands short forms: `mempool` to `mempool show`, `tx TXID` to `tx show TXID`, `rpc -named` to `rpc --named`.
+/// A default subcommand never changes anything.
 pub(super) fn with_defaults(words: &[OsString]) -> Vec<OsString> {
     let word = |index: usize| words.get(index).and_then(|it| it.to_str());
     let is_bare = word(2).is_none_or(|it| it.starts_with("--") && it != "--help");
@@ -80,12 +81,13 @@ pub(super) fn with_defaults(words: &[OsString]) -> Vec<OsString> {
     completed
 }
 
-/// Names the command that does what other tools have this name for.
+/// Returns the tip for an unknown command that other tools have: the command of Synod that does the same.
 pub(super) fn tip(name: &str) -> Option<String> {
     let meant = match name {
         "stop" | "kill" | "shutdown" => "down",
         "start" | "run" => "up",
         "generate" => "mine",
+        "revert" => "snapshot revert NAME",
         "height" | "tip" | "blocks" | "chain" => "block latest",
         "send" | "pay" | "transfer" => "wallet -w NAME send RECIPIENT AMOUNT",
         "wallets" | "accounts" => "wallet list",
@@ -112,7 +114,7 @@ pub(super) fn tx_tip(name: &str) -> Option<String> {
     }
 }
 
-/// Names the option for a value that was given without it, as in `mine 101 ADDRESS`.
+/// Names the right option for a guessed one, or for a value that was given without its option, as in `mine 101 ADDRESS`.
 pub(super) fn value_tip(command: &str, word: &str) -> Option<String> {
     let is_value = word.starts_with(|it: char| it.is_ascii_alphanumeric());
     match command {
@@ -123,6 +125,8 @@ pub(super) fn value_tip(command: &str, word: &str) -> Option<String> {
         "up" if matches!(word, "--host" | "--bind" | "--peer-listen") => Some(
             "`--listen 0.0.0.0:9300` serves other machines, and `--accept-peers` lets their nodes join".to_owned(),
         ),
+        "up" if word == "--consensus" => Some("`--engine NAME` selects the consensus engine".to_owned()),
+        "up" if word == "--accounts" => Some("`--wallet alice=1btc` creates a funded wallet; repeat it for each wallet".to_owned()),
         "reorg" if word.parse::<u32>().is_ok() => Some(format!("write `--depth {word}`")),
         _ => None,
     }

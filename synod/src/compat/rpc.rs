@@ -62,7 +62,7 @@ async fn call(args: &RpcArgs) -> Result<Outcome, Failure> {
     })
 }
 
-/// Returns what `--json` prints. The result is a member, because it may be null.
+/// Returns what `--json` prints. The result is wrapped in an object, because null data would print nothing.
 fn document(outcome: Outcome) -> Result<CommandOutput, Failure> {
     let result = outcome.map_err(|RpcError { code, message }| {
         let message = format!("{message} (error code {code})");
@@ -80,10 +80,25 @@ pub(crate) fn as_long_option(word: &OsString) -> OsString {
     long.map_or_else(|| word.clone(), OsString::from)
 }
 
-/// Points to `synod rpc` if an unknown command is a method of Bitcoin Core.
+/// Returns the tip for an unknown command that is a method of Bitcoin Core. If the wallet has a command for the same
+/// task, the tip names that first, because `synod rpc` has no wallet loaded at first.
 pub(crate) fn method_tip(name: &str) -> Option<String> {
     synod_rpc::find_method(name)?;
+    let command = match name {
+        "bumpfee" | "psbtbumpfee" => "bump TXID",
+        "getnewaddress" => "address new",
+        "getbalance" | "getbalances" => "balance",
+        "getwalletinfo" => "info",
+        "listtransactions" => "history",
+        "listunspent" => "utxo list",
+        "sendtoaddress" | "sendmany" => "send RECIPIENT AMOUNT",
+        _ => {
+            return Some(format!(
+                "this is a method of Bitcoin Core; call it with `synod rpc {name}`"
+            ));
+        }
+    };
     Some(format!(
-        "this is a method of Bitcoin Core; call it with `synod rpc {name}`"
+        "use `synod wallet -w NAME {command}`; Bitcoin Core's method is `synod rpc {name}`, after `synod rpc loadwallet NAME`"
     ))
 }

@@ -12,7 +12,8 @@ use crate::failure::Failure;
 use crate::output::CommandOutput;
 use crate::unix_time::UnixTime;
 
-/// What a revert means under proof of stake with outside peers (ADR 17).
+const NO_SNAPSHOTS: &str = "there are no snapshots; `synod snapshot save NAME` saves one";
+/// The warning after a revert of a network that has validators and an outside peer (ADR 17).
 const NO_MORE_FINALITY: &str = "with an outside peer the validators keep sealing, but refuse votes that contradict those from before the revert: \
                                 new blocks may never become final";
 
@@ -38,7 +39,7 @@ pub struct SnapshotArgs {
     network: NetworkArgs,
 }
 
-/// Saves, shows, deletes a snapshot or goes back to it; returns when all services run again.
+/// Runs a snapshot command, and returns when all services are running again.
 ///
 /// # Errors
 /// No network runs, the name is taken or unknown, or an outside peer has seen what a revert would contradict.
@@ -61,7 +62,8 @@ pub async fn run(command: &SnapshotCommand) -> Result<CommandOutput, Failure> {
                 // Writing to a string does not fail.
                 let _ = writeln!(text, "{}", line(snapshot));
             }
-            Ok(CommandOutput::new(json!(all), text))
+            let note = all.snapshots.is_empty().then(|| NO_SNAPSHOTS.to_owned());
+            Ok(CommandOutput::new(json!(all), text).warn(note))
         }
         SnapshotCommand::Save(args) => {
             let saved = control.save_snapshot(&args.name).await;
