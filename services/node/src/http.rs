@@ -176,6 +176,9 @@ fn app(state: &AppState, wiring: &Wiring) -> App {
 /// Names the service that has a route which users look for on the node.
 fn route_hint(path: &str) -> Option<&'static str> {
     Some(match path {
+        "/" => {
+            "A node serves REST, not JSON-RPC. Under `synod up`, post JSON-RPC to the SYNOD_URL_RPC that `synod env` prints."
+        }
         "/v1/blocks" => {
             "The explorer's GET /v1/blocks lists blocks. Here, GET /v1/chain/headers lists their headers."
         }

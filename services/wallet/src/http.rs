@@ -55,7 +55,24 @@ pub(crate) const ROUTE_WORDS: &[(&str, &str)] = &[
     ("claim", "withdraw"),
     ("rewards", "stake"),
     ("status", "stake"),
+    ("webhook_endpoints", "webhooks"),
 ];
+
+/// Names the right route for a path or method that users guess, and that the service lacks.
+pub(crate) fn route_hint(path: &str) -> Option<&'static str> {
+    Some(match path {
+        "/faucet" | "/v1/faucet" => {
+            "The wallet service has no faucet route; use the explorer's POST /faucet."
+        }
+        _ if path.ends_with("/withdrawals") => {
+            "POST /v1/wallets/{name}/payments creates a withdrawal, and GET /v1/wallets/{name}/withdrawals lists them."
+        }
+        _ if path.ends_with("/deposits") => {
+            "POST /v1/wallets/{name}/addresses creates an address for deposits, and GET /v1/wallets/{name}/deposits lists them."
+        }
+        _ => return None,
+    })
+}
 
 pub(crate) fn routes() -> OpenApiRouter<AppState> {
     let routes = OpenApiRouter::new()

@@ -339,6 +339,7 @@ fn router(
         let transfers = examples::add(http::transfers()).with_state(state.clone());
         App::new(Document::openapi(), &config.limits)
             .route_words(http::ROUTE_WORDS)
+            .route_hints(http::route_hint)
             .routes(auth::protect(routes, &token, &state.wallets))
             .transfers(auth::protect(transfers, &token, &state.wallets))
             .transfers(auth::protect(long_reads, &token, &state.wallets))

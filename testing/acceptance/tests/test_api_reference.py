@@ -49,6 +49,26 @@ def test_the_guide_places_every_operation_and_names_no_other(file):
     assert [name for name, operation in known.items() if not any(selects(it, operation) for it in placed)] == []
 
 
+@each_document
+def test_start_here_has_only_operation_ids(file):
+    """`GET /` lists this section, and would omit what a tag or a path selects."""
+    document = json.loads(file.read_text())
+    assert set(document["x-sections"][0]["operations"]) <= operations(document).keys()
+
+
+@each_document
+def test_every_period_lists_since_and_until(file):
+    for name, operation in operations(json.loads(file.read_text())).items():
+        query = {it["name"] for it in operation.get("parameters", []) if it["in"] == "query"}
+        assert {"since", "until"} <= query or not {"from", "to"} <= query, name
+
+
+@pytest.mark.parametrize("route", ["payments", "history", "transactions", "history/statement", "events"])
+def test_the_summary_of_a_wallets_other_list_names_the_list_for_applications(route):
+    paths = json.loads((ROOT / "openapi/wallet.json").read_text())["paths"]
+    assert re.search(r" for .*use /(withdrawals|account-events)", paths[f"/v1/wallets/{{name}}/{route}"]["get"]["summary"])
+
+
 def test_the_guides_name_only_error_codes_of_the_programs():
     sources = [it for folder in ("crates", "services", "synod", "wallet") for it in (ROOT / folder).rglob("*.rs") if "src" in it.parts]
     literals = {word for it in sources for word in re.findall(r'"([a-z-]+)"', it.read_text())}

@@ -12,6 +12,7 @@ import tomllib
 
 import pytest
 
+from api_client import operations
 from network import PATIENCE_S, SOMEBODY, bearer, free_port, get, post, request, wait_for
 from newcomer import Newcomer
 
@@ -57,6 +58,7 @@ def error_of(user, line):
     ("WALLET", "POST /v1/wallets/alice/stake/vote", "POST /v1/wallets/{name}/stake/delegate"),
     ("WALLET", "POST /v1/wallets/alice/bump", "POST /v1/wallets/{name}/payments/{txid}/bump"),
     ("WALLET", "POST /v1/wallets/alice/Cancel", "POST /v1/wallets/{name}/payments/{txid}/cancel"),
+    ("WALLET", "POST /v1/webhook_endpoints", "GET or POST /v1/wallets/{name}/webhooks"),
     ("EXPLORER", "POST /v1/send", "POST /api/tx"),
     ("EXPLORER", "GET /v1/block/1", "GET /v1/blocks/{block}"),
     ("WALLET", "GET /v1/wallet/alice/balance", "GET /v1/wallets/{name}/balance"),
@@ -69,6 +71,35 @@ def test_an_unknown_route_names_the_nearest_first(user, service, guess, meant):
     method, path = guess.split()
     refused = request(method, user.urls[f"SYNOD_URL_{service}"] + path, headers=user.token)
     assert refused.status == 404 and re.match(rf"The nearest routes: {re.escape(meant)}[,.]", refused.json["hint"]), refused.json
+
+
+@pytest.mark.parametrize(("service", "path", "status", "meant"), [
+    ("NODE", "/", 404, "SYNOD_URL_RPC"),
+    ("WALLET", "/v1/faucet", 404, "explorer's POST /faucet"),
+    ("WALLET", "/v1/wallets/alice/withdrawals", 405, "POST /v1/wallets/{name}/payments"),
+    ("WALLET", "/v1/wallets/alice/deposits", 405, "POST /v1/wallets/{name}/addresses"),
+])
+def test_a_guessed_post_is_told_where_to_go(user, service, path, status, meant):
+    refused = post(user.urls[f"SYNOD_URL_{service}"] + path, {"method": "getblockcount", "id": 1}, headers=user.token)
+    assert refused.status == status and meant in refused.json["hint"], refused.json
+
+
+def listed_at_the_root(url):
+    return [f"{it['method']} {it['url']}" for it in get(f"{url}/", headers={"Accept": "application/json"}).json["resources"]]
+
+
+@pytest.mark.parametrize("service", ["NODE", "MINER", "EXPLORER", "WALLET", "CONTROL"])
+def test_the_root_lists_the_section_start_here(user, service):
+    url = user.urls[f"SYNOD_URL_{service}"]
+    document = get(f"{url}/openapi.json").json
+    routes = {name: f"{it['method'].upper()} {it['path']}" for name, it in operations(document).items()}
+    assert listed_at_the_root(url) == [routes.get(it) for it in document["x-sections"][0]["operations"]]
+
+
+def test_the_root_leads_to_payments_and_balances(user):
+    first = [it.replace("/v1/wallets/{name}", "") for it in listed_at_the_root(user.urls["SYNOD_URL_WALLET"])[:5]]
+    assert first == ["POST /addresses", "POST /payments", "GET /withdrawals/{txid}", "GET /account-events", "GET /balance"]
+    assert "GET /v1/addresses/{address}" in listed_at_the_root(user.urls["SYNOD_URL_EXPLORER"])
 
 
 def test_a_path_without_a_near_route_gets_other_advice(user):
@@ -98,10 +129,21 @@ def test_a_bond_with_only_an_amount_leads_to_a_key(user):
     ("mine --interval 1s", "synod up --block-time 1s"),
     ("up --host 0.0.0.0", "--listen 0.0.0.0:9300"),
     ("up --peer-listen 0.0.0.0", "--accept-peers"),
+    ("up --consensus raft", "--engine NAME"),
+    ("up --accounts 5", "--wallet alice=1btc"),
+    ("revert before", "snapshot revert NAME"),
+    (f"wallet -w bob bumpfee {'ab' * 32}", "synod wallet -w NAME bump TXID"),
+    ("wallet -w bob getnewaddress", "synod wallet -w NAME address new"),
+    ("getbalance", "synod wallet -w NAME balance"),
 ])
 def test_a_guessed_command_has_one_tip(user, line, meant):
     refused = user.run(line, code=2)
     assert meant in refused and refused.count("tip:") == 1, refused
+
+
+def test_an_empty_list_of_snapshots_says_how_to_save_one(user):
+    assert "synod snapshot save NAME" in user.on_terminal("snapshot")
+    assert user.run("snapshot") == ""
 
 
 def test_a_miner_refuses_a_name_as_its_payout(user):
@@ -131,7 +173,38 @@ def test_a_cosigner_without_the_shared_wallet_is_told_to_import_it(user):
     user.run(f"wallet -w bob psbt create {SOMEBODY} 5000sat -o m.psbt")
     assert "--watch-only FILE" in error_of(user, "synod-wallet-cold --dir cosigner psbt sign m.psbt -w board")["hint"]
     # Neither a password nor a confirmation is available.
-    assert error_of(user, "wallet -w petty psbt sign m.psbt -o m.psbt")["code"] == "file-exists"
+    refused = error_of(user, "wallet -w petty psbt sign m.psbt -o m.psbt")
+    assert refused["code"] == "file-exists" and re.search("another name with -o.*--force", refused["hint"]), refused
+
+
+@pytest.fixture(scope="module")
+def board(user):
+    """Creates the 2-of-2 wallet `board`. The directories `ann` and `ben` each have it, and one signer's key. Returns an address."""
+    for name in "ann", "ben":
+        user.run(f"synod-wallet-cold --dir {name} create {name} --password-file pass")
+        user.run(f"synod-wallet-cold --dir {name} export key -o {name}.key --password-file pass")
+    for name in "ann", "ben":
+        user.run(f"synod-wallet-cold --dir {name} create board --multisig 2 --key ann.key --key ben.key")
+    return user.run("wallet --dir ann -w board address new")
+
+
+@pytest.mark.parametrize("program", ["synod-wallet-cold", "synod-wallet"])
+def test_an_address_is_verified_without_selecting_one_of_several_wallets(user, board, program):
+    assert user.run(f"{program} --dir ben address verify {board}").endswith("is receiving address 1 of 'board'")
+    for arguments in SOMEBODY, f"{board} -w ben":
+        assert error_of(user, f"{program} --dir ben address verify {arguments}")["code"] == "address-not-found"
+
+
+def test_a_batch_says_whether_signatures_are_missing(user, board):
+    for _ in range(2):
+        user.run(f"faucet {board} 1btc")
+    user.run("mine")
+    drafts = [user.data(f"wallet --dir ann -w board psbt create {SOMEBODY} {sat}sat")["psbt"] for sat in (500_000, 600_000)]
+    (user.folder / "batch").write_text("\n".join(drafts))
+    for name, status in ("ann", "1 more signature is needed"), ("ben", "fully signed"):
+        cold = f"synod-wallet-cold --dir {name} psbt"
+        assert status in user.on_terminal(f"{cold} sign batch -o batch --force --yes --password-file pass")
+        assert status in user.run(f"{cold} inspect batch")
 
 
 def test_a_misspelled_seed_word_is_reported_at_once(user):

@@ -1,7 +1,7 @@
 //! The router builder, which adds the shared middleware and the index, health, metrics and
 //! documentation routes.
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use axum::{Extension, Router};
@@ -259,6 +259,7 @@ impl App {
             telemetry: Telemetry::from_environment(title),
             documented,
             document,
+            start_here: OnceLock::new(),
             idempotency_keys: self.idempotency_keys.for_router(),
             faults: self.faults,
             body_timeout: self.limits.body_timeout,

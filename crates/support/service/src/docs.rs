@@ -23,13 +23,14 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use utoipa::openapi::path::Operation;
 use utoipa::openapi::security::{HttpAuthScheme, HttpBuilder, SecurityRequirement, SecurityScheme};
-use utoipa::openapi::{Components, OpenApi, Server};
+use utoipa::openapi::{Components, OpenApi, PathItem, Server};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_swagger_ui::{Config, SwaggerFile};
 
 pub(crate) use self::deferred::{LazyDocument, lazily, without_descriptions};
 pub use self::deferred::{add_undescribed, describes_routes};
 pub use self::guide::Guide;
+pub(crate) use self::guide::start_here;
 pub(crate) use self::responses::problem_response;
 pub use self::responses::with_problems;
 use crate::{ApiError, Health, Metrics, cache, health, metrics};
@@ -75,6 +76,19 @@ pub fn complete(mut document: OpenApi) -> OpenApi {
         .get_or_insert_with(Components::new)
         .add_security_scheme(BEARER, SecurityScheme::Http(bearer));
     document
+}
+
+/// Returns the operations of a path, each with its HTTP method.
+pub(crate) fn methods(item: &PathItem) -> impl Iterator<Item = (&'static str, &Operation)> {
+    let all = [
+        ("GET", &item.get),
+        ("POST", &item.post),
+        ("PUT", &item.put),
+        ("PATCH", &item.patch),
+        ("DELETE", &item.delete),
+    ];
+    all.into_iter()
+        .filter_map(|(method, operation)| Some((method, operation.as_ref()?)))
 }
 
 /// Returns whether an operation always requires the token. An empty requirement beside it makes the token optional.
@@ -193,7 +207,7 @@ fn page(documents: &Documents, file: &str, headers: &HeaderMap) -> Response {
     }
 }
 
-/// Programs hold these files compressed, which saves 3 MB.
+/// Decompresses a file of Swagger UI. The programs embed these files compressed, which saves 3 MB.
 fn unpack(file: &SwaggerFile) -> io::Result<Vec<u8>> {
     if !file.gzpipped {
         return Ok(file.bytes.to_vec());

@@ -2,15 +2,17 @@
 
 use std::cmp::Reverse;
 
-use utoipa::openapi::{OpenApi, PathItem};
+use utoipa::openapi::OpenApi;
 
-use crate::index::PEER_PREFIX;
+use crate::docs;
 
 /// Words that users guess, each with the path segment that does the job, such as `("send", "payments")`.
 ///
 /// A segment in braces is a parameter that takes the word as its value.
 pub(crate) type RouteWords = &'static [(&'static str, &'static str)];
 
+/// The prefix of the protocol between nodes, which is not for applications.
+const PEER_PREFIX: &str = "/p2p/";
 /// The most paths that a hint names.
 const MAX_NAMED: usize = 3;
 /// A longer path gets no suggestion, which bounds the work for a request.
@@ -31,7 +33,8 @@ pub(crate) fn describe(document: &OpenApi, path: &str, words: RouteWords) -> Opt
                 shown = shown.replace(parameter, word);
             }
         }
-        format!("{} {shown}", methods(&paths[route]))
+        let methods = Vec::from_iter(docs::methods(&paths[route]).map(|it| it.0));
+        format!("{} {shown}", methods.join(" or "))
     });
     let named = Vec::from_iter(named);
     (!named.is_empty()).then(|| named.join(", "))
@@ -43,7 +46,7 @@ fn nearest<'a>(routes: &[&'a str], path: &str, words: RouteWords) -> Vec<&'a str
     }
     let guess = segments(path);
     let known = routes.iter().map(|route| shared_prefix(&guess, route));
-    // A path that is the start of a route has no unknown part, so its last segment takes that role.
+    // If the whole path is the start of a route, as `/v1/addresses` is, its last segment counts as the unknown part.
     let known = known.max().unwrap_or(0).min(guess.len().saturating_sub(1));
     let resembles = |segment: &str, among: &[&str]| {
         // Almost every route has the version, so it says nothing about the one that was meant.
@@ -83,15 +86,4 @@ fn shared_prefix(guess: &[&str], route: &str) -> usize {
     pairs
         .take_while(|(word, segment)| *word == segment || segment.starts_with('{'))
         .count()
-}
-
-fn methods(item: &PathItem) -> String {
-    let all = [
-        ("GET", &item.get),
-        ("POST", &item.post),
-        ("PUT", &item.put),
-        ("PATCH", &item.patch),
-        ("DELETE", &item.delete),
-    ];
-    Vec::from_iter(all.iter().filter(|it| it.1.is_some()).map(|it| it.0)).join(" or ")
 }

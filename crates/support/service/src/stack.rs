@@ -2,7 +2,7 @@
 
 use std::net::{IpAddr, SocketAddr};
 use std::panic::AssertUnwindSafe;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use axum::body::Body;
@@ -18,7 +18,7 @@ use tokio::sync::Semaphore;
 use tracing::Instrument;
 
 use crate::disconnect::cancel_on_disconnect;
-use crate::docs::LazyDocument;
+use crate::docs::{self, LazyDocument};
 use crate::documented::DocumentedStatuses;
 use crate::error::{ProblemMark, problem_body};
 use crate::faults::Injected;
@@ -59,6 +59,8 @@ pub(crate) struct Stack {
     /// What responses are checked against, in tests.
     pub(crate) documented: Option<DocumentedStatuses>,
     pub(crate) document: LazyDocument,
+    /// The ids of the operations that `GET /` lists, read on first use.
+    pub(crate) start_here: OnceLock<Vec<String>>,
     pub(crate) idempotency_keys: IdempotencyKeys,
     pub(crate) faults: Option<RequestFaults>,
     pub(crate) body_timeout: Duration,
@@ -79,7 +81,8 @@ impl Stack {
             ))
     }
 
-    /// Makes the hint of an unknown route or method specific, also where a service's own fallback has refused it.
+    /// Replaces the general hint for an unknown route or method by one that names the right route. This also applies to
+    /// responses of a service's own fallback.
     fn suggest_routes(&self, response: &mut Response, path: &str) {
         let is_unknown = response.status() == StatusCode::NOT_FOUND;
         let Some(ProblemMark(problem)) = response.extensions_mut().get_mut() else {
@@ -198,7 +201,8 @@ async fn respond(stack: &Stack, request: Request, next: Next) -> Response {
         return preflight.into_response();
     }
     if index::is_requested(&request) {
-        return index::respond(&stack.document);
+        let read = || docs::start_here(&stack.document).unwrap_or_default();
+        return index::respond(&stack.document, stack.start_here.get_or_init(read));
     }
     let handling = async {
         match &stack.faults {

@@ -12,7 +12,7 @@ use synod_wallet_hot::responses::balance_body;
 
 use crate::{AppState, OpenWallet, error::of_hot, problems::WalletProblem};
 
-/// Stream a wallet's events
+/// Stream events for live displays (apps use /account-events)
 ///
 /// Server-sent events for payments that are seen, confirmed or replaced, and for balance changes. The first event, `state`,
 /// has the current state. With `Last-Event-ID` the stream resumes instead; a client that fell too far behind, or reconnects

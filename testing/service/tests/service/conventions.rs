@@ -9,17 +9,20 @@ use axum::response::Response;
 use axum::routing::get;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
+use synod_service::docs::Guide;
 use synod_service::page::{self, CursorGone, PageQuery, Paged};
 use synod_service::{AccessPolicy, ApiError, App, Json, Limits, Query, idempotent, routes};
 use tokio::io::AsyncWriteExt;
 use tokio::sync::{Notify, Semaphore};
-use utoipa::ToSchema;
 use utoipa::openapi::OpenApi;
+use utoipa::{Modify as _, ToSchema};
 use utoipa_axum::router::OpenApiRouter;
 
 use crate::support::{Answer, Server, start};
 
 const FRONT_END: &str = "http://localhost:5173";
+const GUIDE: &str =
+    "walkthrough = ''\nsections = [{ operations = ['pay', 'array'] }, { operations = ['object'] }]";
 
 /// Counts payments, each of which waits for a permit.
 struct Till {
@@ -95,7 +98,9 @@ async fn server(permits: usize) -> (Server, Arc<Till>) {
         ..AccessPolicy::default()
     };
     let limits = Limits::default();
-    let app = App::new(OpenApi::default(), &limits).access(access);
+    let mut document = OpenApi::default();
+    Guide::new(GUIDE, "{}").modify(&mut document);
+    let app = App::new(document, &limits).access(access);
     let router = app.routes(routes.with_state(Arc::clone(&till))).build();
     (start(router, limits).await, till)
 }
@@ -114,7 +119,7 @@ async fn post(server: &Server, path: &str, key: &str, body: &str) -> Answer {
 }
 
 #[tokio::test]
-async fn the_root_links_to_the_documentation_and_the_main_resources() {
+async fn the_root_links_to_the_documentation_and_the_first_section_of_the_guide() {
     let (server, _) = server(0).await;
     let index = json_of(&server.get("/").await);
     let urls = |name: &str| -> Vec<&str> {
@@ -122,13 +127,7 @@ async fn the_root_links_to_the_documentation_and_the_main_resources() {
         links.filter_map(|it| it["url"].as_str()).collect()
     };
     assert_eq!(urls("documentation"), ["/docs/", "/openapi.json"]);
-    let own = urls("resources")
-        .into_iter()
-        .filter(|it| it.starts_with("/v1"));
-    assert_eq!(
-        own.collect::<Vec<_>>(),
-        ["/v1/array", "/v1/object", "/v1/pay"]
-    );
+    assert_eq!(urls("resources"), ["/v1/pay", "/v1/array"]);
 }
 
 #[tokio::test]

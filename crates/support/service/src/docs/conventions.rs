@@ -1,8 +1,8 @@
-//! Documents what follows from the API's conventions: optional bodies, and the next cursor of lists.
+//! Documents what follows from the API's conventions: optional bodies, the names of a period, and the next cursor of lists.
 
 use std::collections::BTreeMap;
 
-use utoipa::openapi::path::Operation;
+use utoipa::openapi::path::{Operation, ParameterIn};
 use utoipa::openapi::schema::SchemaType;
 use utoipa::openapi::{Content, Header, Object, OpenApi, RefOr, Required, Schema, Type};
 
@@ -16,6 +16,7 @@ pub(super) fn complete(document: &mut OpenApi) {
     let paths = document.paths.paths.values_mut();
     for operation in paths.flat_map(super::schemas::operations) {
         mark_optional_body(operation, schemas);
+        add_since_and_until(operation);
         add_next_cursor(operation, schemas);
     }
 }
@@ -67,7 +68,31 @@ fn accepts_empty_object(schema: &RefOr<Schema>, schemas: &Schemas) -> bool {
     }
 }
 
-/// An operation with the parameter `cursor` returns the next one.
+/// Lists `since` and `until` in an operation that has only `from` and `to`, because the query check accepts both pairs.
+fn add_since_and_until(operation: &mut Operation) {
+    let Some(parameters) = &mut operation.parameters else {
+        return;
+    };
+    let find = |name: &str| {
+        parameters.iter().find_map(|it| match it {
+            RefOr::T(it) if it.name == name && it.parameter_in == ParameterIn::Query => {
+                Some(it.clone())
+            }
+            _ => None,
+        })
+    };
+    let (Some(from), Some(to), None) = (find("from"), find("to"), find("since")) else {
+        return;
+    };
+    for (mut synonym, name) in [(from, "since"), (to, "until")] {
+        let own = &synonym.name;
+        synonym.description = Some(format!("Another name of `{own}`; send only one of them."));
+        name.clone_into(&mut synonym.name);
+        parameters.push(RefOr::T(synonym));
+    }
+}
+
+/// Documents the next page's cursor in the response of an operation that has the parameter `cursor`.
 fn add_next_cursor(operation: &mut Operation, schemas: &mut Schemas) {
     let mut parameters = operation.parameters.iter().flatten();
     if !parameters.any(|it| matches!(it, RefOr::T(it) if it.name == "cursor")) {

@@ -58,6 +58,13 @@ struct Note {
     accepts_bytes: bool,
 }
 
+/// Returns the operation ids of the guide's first section, "Start here"; `None` if the document has no valid guide.
+pub(crate) fn start_here(document: &OpenApi) -> Option<Vec<String>> {
+    let text = document.extensions.as_ref()?.get(EXTENSION)?[0].as_str()?;
+    let guide: GuideFile = toml::from_str(text).ok()?;
+    Vec::deserialize(&guide.sections[0]["operations"]).ok()
+}
+
 /// Applies the guide of a document, if it has one.
 pub(super) fn apply(document: &mut Value) -> Result<(), serde_json::Error> {
     let Some(files) = document.as_object_mut().and_then(|it| it.remove(EXTENSION)) else {

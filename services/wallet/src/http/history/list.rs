@@ -10,7 +10,7 @@ use synod_wallet_hot::responses::history_entry;
 
 use crate::{AppState, error::of_hot, listings::page_range, problems::WalletProblem};
 
-/// List a wallet's transactions
+/// List transactions for display (apps use /account-events)
 ///
 /// Newest first, in the order in which the wallet learned of them; by default 100 per page. Syncs with the explorer first.
 #[utoipa::path(

@@ -31,7 +31,7 @@ pub(crate) struct StatementQuery {
     until: Option<String>,
 }
 
-/// Get a wallet's statement
+/// Get a statement for accountants (apps use /account-events)
 ///
 /// Each change of the balance or the stake in a period, and the other payments that the wallet has signed. The rows add up to
 /// the difference between `closing` and `opening`. Syncs with the explorer first.

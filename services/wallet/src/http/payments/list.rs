@@ -33,9 +33,9 @@ pub(crate) struct PaymentQuery {
     payment_id: Option<HashHex>,
 }
 
-/// List a wallet's payments
+/// List payments for operators (apps use /withdrawals)
 ///
-/// What it sent, received and drafted, newest first, by default 100 per page. Syncs with the explorer first. Unlike the
+/// What the wallet sent, received and drafted, newest first, by default 100 per page. Syncs with the explorer first. Unlike the
 /// history it has the recipients, and includes payments that were replaced, dropped or rejected.
 #[utoipa::path(
     get,

@@ -21,7 +21,7 @@ use synod_wallet_hot::{
 use super::{key_position, label_of, labels_of, synced};
 use crate::{AppState, error::of_hot, problems::WalletProblem};
 
-/// List a wallet's raw transactions
+/// List raw transactions for RPC (apps use /account-events)
 ///
 /// Newest first. Unlike the history, this includes replaced and dropped transactions. Syncs with the explorer first.
 #[utoipa::path(
