@@ -350,6 +350,20 @@ def test_a_planned_move_is_refused_if_the_chain_shows_something_newer(shop: Shop
         assert refusal(answer, shop.wallet, nothing_newer=True) == "not-newest"
 
 
+@pytest.mark.parametrize("settled_by", ["dismissal", "repeat", "payout"])
+def test_a_later_spend_rules_out_a_planned_move_after_it_is_settled_too(shop: Shop, settled_by: str) -> None:
+    if settled_by == "payout":
+        shop.post("/payouts", "order")
+    with lost(shop):
+        paid = shop.wallet.flush_payouts() if settled_by == "payout" else shop.post("/payments", "order")
+    if settled_by == "dismissal":
+        answer(shop.wallet, dismiss=[paid["txid"]])
+    elif settled_by == "repeat":
+        assert shop.post("/payments?restored=true", "order")["txid"] == paid["txid"]
+    assert "shortcuts" not in shop.wallet.call("GET", "/reconciliation")
+    assert refusal(answer, shop.wallet, nothing_newer=True) == "not-newest"
+
+
 def test_a_restored_backup_pays_at_once_and_its_commands_lead_to_the_end(user: Person, network: Network) -> None:
     payee = "bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080"
     network.faucet(user.hot("address", "new").strip(), 1_000_000)

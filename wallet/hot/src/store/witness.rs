@@ -114,6 +114,16 @@ impl Store {
         Ok(false)
     }
 
+    /// Returns a spend after a position in the list of payments that was unexplained, and is now claimed or dismissed.
+    pub(crate) async fn find_settled_spend(&self, after: i64) -> Result<Option<Txid>, StoreError> {
+        let query = "SELECT txid FROM unexplained_spends CROSS JOIN payment_list USING (txid) \
+             WHERE status IN ('explained', 'dismissed') AND position > ? LIMIT 1";
+        let query = sqlx::query_scalar(query).bind(after);
+        let row: Option<Vec<u8>> = query.fetch_optional(&mut *self.connection().await?).await?;
+        row.map(|txid| hash("unexplained_spends", "txid", &txid))
+            .transpose()
+    }
+
     /// Returns the index of the last receiving address that any network's database has stored as revealed.
     pub(crate) async fn last_issued(
         &self,

@@ -154,8 +154,12 @@ impl HotWallet {
                 )));
             }
         }
-        // A consolidation pays no request, but shows that the original went on.
-        if let Some(txid) = Box::pin(self.find_foreign_spend(open.last_position)).await? {
+        // A spend shows that the original went on, even if it was claimed or dismissed since, or only consolidates coins.
+        let spend = match self.store.find_settled_spend(open.last_position).await? {
+            None => Box::pin(self.find_foreign_spend(open.last_position)).await?,
+            settled => settled,
+        };
+        if let Some(txid) = spend {
             return Ok(Some(format!("it has no record of the spend {txid}")));
         }
         let last = self.store.last_copied_address(&self.descriptors).await?;
