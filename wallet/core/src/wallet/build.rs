@@ -257,7 +257,7 @@ pub enum BuildError {
     #[error(
         "stake output {0} cannot be spent this way: bonds are unbonded and then withdrawn, votes \
          redelegated or withdrawn, registrations of candidates renewed; with the stake amendment \
-         (docs/upgrading.md), stake is also unbonded in part, and redelegated and renewed under pos"
+         (docs/reference/terms.md), stake is also unbonded in part, and redelegated and renewed under pos"
     )]
     StakeWay(OutPoint),
     /// Less stake than the network counts.

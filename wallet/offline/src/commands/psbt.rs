@@ -264,7 +264,8 @@ fn verify(args: &VerifyArgs) -> Result<Output, Failure> {
     } else {
         "not fully signed"
     };
-    let text = format!("The transaction is unchanged; {signed} inputs newly signed; {complete}.");
+    let inputs = if signed == 1 { "input" } else { "inputs" };
+    let text = format!("The transaction is unchanged; {signed} {inputs} newly signed; {complete}.");
     Ok(Output::new(comparison, text))
 }
 

@@ -23,8 +23,8 @@ use crate::{
 
 /// Restore a wallet from a backup
 ///
-/// The wallet gets this name, which must be free, and is locked. Payments that were signed and not sent when the backup was
-/// made are sent. With the header `Idempotency-Key` a repeated request completes the scan, and gets the same wallet.
+/// The wallet gets this name, which must be free, and is locked. A payment that was signed but not sent before the backup is
+/// held back until you repeat or approve it. With the header `Idempotency-Key` a repeated request completes the scan, and gets the same wallet.
 /// The body is held in memory, and has room for a backup of 1 GiB; `POST /v1/wallets/{name}/restore/file` takes any size.
 #[utoipa::path(
     post,
