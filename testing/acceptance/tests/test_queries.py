@@ -1,4 +1,4 @@
-"""Query parameters and body fields are applied or refused, and new routes spell their names as docs/api.md says."""
+"""Query parameters and body fields are applied or refused, and new routes spell their names as contributing/recipes.md says."""
 
 import json
 import re
@@ -170,7 +170,7 @@ def strict_operations():
 
 
 def test_new_routes_use_the_documented_spellings():
-    section = (ROOT / "docs/api.md").read_text().split("\n## Names\n")[1].split("\n## ")[0]
+    section = (ROOT / "contributing/recipes.md").read_text().split("\n## Names\n")[1].split("\n## ")[0]
     avoided = {name for row in re.findall(r"^\|.*\|(.*)\|$", section, re.M) for name in re.findall(r"`(\w+)`", row)}
     assert {"from", "status"} <= avoided
     names = []

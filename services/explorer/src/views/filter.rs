@@ -66,7 +66,7 @@ impl TryFrom<UncheckedDates> for Dates {
     }
 }
 
-/// Documents the filters `T` under the names that new routes use (docs/api.md, "Names").
+/// Documents the filters `T` under the names that new routes use (contributing/recipes.md, "Names").
 pub(crate) struct Renamed<T>(PhantomData<T>);
 
 impl<T: IntoParams> IntoParams for Renamed<T> {
