@@ -64,6 +64,7 @@ pub(crate) fn route_hint(path: &str) -> Option<&'static str> {
         "/faucet" | "/v1/faucet" => {
             "The wallet service has no faucet route; use the explorer's POST /faucet."
         }
+        _ if path.contains("/stake/") => return None,
         _ if path.ends_with("/withdrawals") => {
             "POST /v1/wallets/{name}/payments creates a withdrawal, and GET /v1/wallets/{name}/withdrawals lists them."
         }

@@ -134,6 +134,12 @@ def test_a_bond_with_only_an_amount_leads_to_a_key(user):
     ("revert before", "snapshot revert NAME"),
     (f"wallet -w bob bumpfee {'ab' * 32}", "synod wallet -w NAME bump TXID"),
     ("wallet -w bob getnewaddress", "synod wallet -w NAME address new"),
+    ("wallet history bob", "`-w NAME`"),
+    ("wallet backup bob", "`-w NAME`"),
+    (f"wallet send alice {SOMEBODY} 0.1", "`-w NAME`"),
+    (f"wallet send {SOMEBODY} 0.1 btc", "write 0.1btc"),
+    ("synod-wallet-cold decodepsbt x.psbt", "psbt inspect FILE"),
+    ("synod-wallet-cold xpub", "export descriptors"),
     ("getbalance", "synod wallet -w NAME balance"),
 ])
 def test_a_guessed_command_has_one_tip(user, line, meant):
@@ -201,7 +207,10 @@ def test_a_batch_says_whether_signatures_are_missing(user, board):
     user.run("mine")
     drafts = [user.data(f"wallet --dir ann -w board psbt create {SOMEBODY} {sat}sat")["psbt"] for sat in (500_000, 600_000)]
     (user.folder / "batch").write_text("\n".join(drafts))
-    for name, status in ("ann", "1 more signature is needed"), ("ben", "fully signed"):
+    refused = error_of(user, "wallet --dir ann -w board tx broadcast batch")
+    assert refused["code"] == "psbt-incomplete" and refused["message"].startswith("PSBT 1 of the batch: "), refused
+    assert "sign the same file" in refused["hint"] and "combine" not in refused["hint"], refused
+    for name, status in ("ann", "1 more signature is needed"), ("ben", "fully signed and ready for `tx broadcast`"):
         cold = f"synod-wallet-cold --dir {name} psbt"
         assert status in user.on_terminal(f"{cold} sign batch -o batch --force --yes --password-file pass")
         assert status in user.run(f"{cold} inspect batch")
@@ -233,6 +242,31 @@ def test_a_recovery_names_the_network_that_it_has_searched(user):
     (user.folder / "words").write_text("legal winner thank year wave sausage worth useful legal winner thank yellow\n")
     shown = user.on_terminal("wallet --dir recovered create found --recover --seed-file words --password-file pass")
     assert re.search(r"pow network in \S+: searched", shown), shown
+
+
+def test_used_seed_words_lead_through_their_restore(user):
+    wallets, words = f"{user.urls['SYNOD_URL_WALLET']}/v1/wallets", "abandon " * 11 + "about"
+
+    def create(name):
+        return post(wallets, {"name": name, "seed_words": words, "passphrase": "a long passphrase"}, headers=user.token).json
+
+    first = create("unused")
+    assert "restore is open" not in str(first["warnings"])
+    user.run(f"faucet {first['first_address']} 1btc")
+    user.run("mine")
+    order = {"recipients": [{"address": SOMEBODY, "amount_sat": 50_000}]}
+    assert post(f"{wallets}/unused/payments", order, headers=user.token).json["txid"]
+    user.run("mine")
+    assert "GET /v1/wallets/used/reconciliation" in create("used")["warnings"][-1]
+    (user.folder / "used-words").write_text(words)
+    wallet = "wallet --dir used"
+    assert "reconcile -w used" in user.on_terminal(f"{wallet} create used --recover --seed-file used-words --password-file pass")
+    blocked = error_of(user, f"{wallet} send {SOMEBODY} 50000sat --request-id rent --yes --password-file pass")
+    dismissal = re.search(r"reconcile --dismiss \w+", blocked["hint"])[0]
+    assert "open no further restore" in user.run(f"{wallet} reconcile --keys-used-elsewhere")
+    user.run(f"{wallet} address new --min-index 5")
+    user.run(f"{wallet} {dismissal} --waive-move")
+    assert "The restore has ended." in user.on_terminal(f"{wallet} payout queue --reconciled")
 
 
 def test_a_terminal_shows_the_labels_of_payment_and_recipient(user):

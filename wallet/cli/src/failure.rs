@@ -52,7 +52,7 @@ impl IntoFailure for HotError {
                 Repeat::Pending(_) | Repeat::Confirmed(..) | Repeat::Spent(_) => "to pay the file again, give a new --request-id",
             }),
             Self::Refused(Refusal::MaybePaid(txid)) => plain.hint(format!(
-                "repeat the `send` that it has paid with --restored, or, if it lacks that request's references, with --paid-by {txid} once it is final (under pow: has 6 confirmations); for other requests follow docs/wallet-restore.md; if it has paid no request, run `synod-wallet payout queue --dismiss {txid}`"
+                "repeat the `send` that it has paid with --restored, or, if it lacks that request's references, with --paid-by {txid} once it is final (under pow: has 6 confirmations); for other requests follow docs/wallet-restore.md; if it has paid no request, run `synod-wallet reconcile --dismiss {txid}`"
             )),
             error if error.is_held() => plain.hint(
                 "continue or end the other process that uses this wallet, such as a suspended command, and try again",

@@ -85,7 +85,16 @@ pub fn parse<C: FromArgMatches>(
         let own = tip(&name, word).map(str::to_owned);
         own.or_else(|| command_tip(word).filter(|_| name.is_empty()))
     };
+    let lacks_wallet = ["backup", "balance", "history", "reconcile", "send", "sync"]
+        .contains(&name.as_str())
+        && !words.iter().any(|word| word == "-w" || word == "--wallet");
+    let wallet_tip = |word: &str| {
+        (lacks_wallet && word.starts_with(char::is_alphanumeric))
+            .then(|| "to select a wallet, write `-w NAME`".to_owned())
+    };
     help::try_matches(command, words)
+        // Any other tip replaces this one.
+        .map_err(|error| help::suggest(error, words, wallet_tip))
         .map_err(|error| help::suggest(error, words, tip))
         .and_then(|matches| {
             ineffective::check(&matches).and_then(|()| C::from_arg_matches(&matches))
@@ -193,6 +202,10 @@ fn tip(command: &str, word: &str) -> Option<&'static str> {
         }
         ("", "use" | "select" | "switch" | "load") => {
             "`-w NAME` selects a wallet for one command, `export SYNOD_WALLET=NAME` for all"
+        }
+        ("", "decodepsbt" | "analyzepsbt") => "use `psbt inspect FILE`",
+        ("", "xpub") => {
+            "`export descriptors` shows the public keys, and `export key` the key for a multisig wallet"
         }
         ("", "sign") => "use `psbt sign FILE` or `message sign`",
         ("", "delegate" | "validators") => {

@@ -87,6 +87,12 @@ impl Failure {
         }
     }
 
+    /// Names what has failed, before the message.
+    pub(crate) fn about(mut self, subject: &str) -> Self {
+        self.message = format!("{subject}: {}", self.message);
+        self
+    }
+
     /// As [`Self::new`], with the exit code for a kind of error.
     pub fn of_kind(kind: ErrorKind, code: &str, message: impl fmt::Display) -> Self {
         use ErrorKind as K;

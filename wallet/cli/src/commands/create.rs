@@ -49,5 +49,13 @@ pub(crate) async fn run(hot: &HotSession, args: &CreateArgs) -> Result<Output, F
         wallet.mark_new_keys().await.map_err(failure)?;
     }
     let output = offline::output(&created)?;
-    Ok(recover::finish(hot, (args, &wallet), search.as_ref(), output).await)
+    let mut output = recover::finish(hot, (args, &wallet), search.as_ref(), output).await;
+    let restore = wallet.restore().await;
+    if restore.is_ok_and(|it| it.is_open() && !it.is_unsynced()) {
+        output = output.warn(format!(
+            "these seed words were used before, so a restore is open; `synod-wallet reconcile -w {}` lists its steps",
+            wallet.name()
+        ));
+    }
+    Ok(output)
 }

@@ -5,6 +5,7 @@ use synod_api::{
     HashHex,
     wallet::{Reconcile, Reconciliation, RestoreCause, RestoreStepKind, StepRequest, TokenName},
 };
+use synod_service::errln;
 use synod_wallet_hot::{
     explorer::Explorer,
     hot::{HotWallet, Surroundings},
@@ -71,7 +72,7 @@ pub(crate) async fn run(hot: &HotSession, args: &ReconcileArgs) -> Result<Output
         Box::pin(wallet.reconcile(&answers, &[]))
             .await
             .map_err(failure)?;
-        return Ok(output(hot, &Reconciliation::default()));
+        return Ok(output(hot, args, &Reconciliation::default()));
     }
     let restoring = Box::pin(Restoring::load(hot, &wallet)).await?;
     answers.confirm_tokens.clone_from(&args.confirm_token);
@@ -84,7 +85,7 @@ pub(crate) async fn run(hot: &HotSession, args: &ReconcileArgs) -> Result<Output
     let answered = wallet.reconcile(&answers, &restoring.tokens);
     Box::pin(answered).await.map_err(failure)?;
     let list = wallet.payouts().reconciliation(restoring.around()).await;
-    Ok(output(hot, &list.map_err(failure)?))
+    Ok(output(hot, args, &list.map_err(failure)?))
 }
 
 /// Ends the restore of a wallet, if it has one.
@@ -94,7 +95,11 @@ pub(super) async fn end(hot: &HotSession, wallet: &HotWallet) -> Result<(), Fail
     }
     let restoring = Box::pin(Restoring::load(hot, wallet)).await?;
     let ended = wallet.payouts().finish_reconciliation(restoring.around());
-    Box::pin(ended).await.map_err(failure)
+    Box::pin(ended).await.map_err(failure)?;
+    if !hot.as_json {
+        errln!("The restore has ended.");
+    }
+    Ok(())
 }
 
 impl<'a> Restoring<'a> {
@@ -145,7 +150,7 @@ async fn txids(prefixes: &[TxidPrefix], wallet: &HotWallet) -> Result<Vec<HashHe
     Ok(txids)
 }
 
-fn output(hot: &HotSession, list: &Reconciliation) -> Output {
+fn output(hot: &HotSession, args: &ReconcileArgs, list: &Reconciliation) -> Output {
     let describe = |request: &StepRequest, indent: &str| {
         let command = hot
             .invocation
@@ -179,6 +184,14 @@ fn output(hot: &HotSession, list: &Reconciliation) -> Output {
     }
     if lines.is_empty() {
         lines.push("No restore is open.".to_owned());
+    }
+    if let Some(is_used) = args.keys_used_elsewhere {
+        let effect = if is_used {
+            "Recorded that another program spends these coins too, so its spends open no further restore."
+        } else {
+            "Recorded that no other program spends these coins."
+        };
+        lines.insert(0, effect.to_owned());
     }
     Output::new(list, lines.join("\n"))
 }

@@ -321,9 +321,11 @@ async fn read_transactions(hot: &HotSession, file: &str) -> Result<Vec<Transacti
     match psbt::decode_batch(&bytes) {
         Ok(mut psbts) => {
             super::psbt::complete(hot, &mut psbts).await?;
+            let is_batch = psbts.len() > 1;
             return psbts
                 .into_iter()
-                .map(|it| final_transaction(file, it))
+                .enumerate()
+                .map(|(index, it)| final_transaction(file, it, is_batch.then_some(index + 1)))
                 .collect();
         }
         Err(PsbtError::NoMagic) => {}

@@ -153,7 +153,7 @@ pub fn verify(session: &Session, args: &VerifyArgs) -> Result<Output, Failure> {
             "search further with --limit N",
         ),
         _ => (
-            "any wallet in the directory".to_owned(),
+            "any readable wallet in the directory".to_owned(),
             "select its wallet with -w NAME, or search further with --limit N",
         ),
     };

@@ -233,7 +233,7 @@ fn adopt_ticker(psbts: &[Psbt]) {
 /// Reports how many signatures a shared wallet's payment still needs.
 fn missing_text(missing: usize, is_complete: bool) -> String {
     match missing {
-        _ if is_complete => "fully signed and ready to be finalized".to_owned(),
+        _ if is_complete => "fully signed and ready for `tx broadcast`".to_owned(),
         0 => "there are enough signatures, but one of them is invalid".to_owned(),
         1 => "1 more signature is needed".to_owned(),
         missing => format!("{missing} more signatures are needed"),
@@ -288,18 +288,22 @@ fn combine(args: &CombineArgs) -> Result<Output, Failure> {
 /// # Errors
 /// [`Exit::Incomplete`] when a signature is missing, or the coin that it signs for.
 pub fn finalize(args: &FinalizeArgs, psbt: Psbt) -> Result<Output, Failure> {
-    let transaction = final_transaction(&args.file, psbt)?;
+    let transaction = final_transaction(&args.file, psbt, None)?;
     let hex = serialize_hex(&transaction);
     let data =
         json!({"txid": transaction.compute_txid(), "hex": hex, "size_vb": transaction.vsize()});
     Ok(Output::new(data, hex))
 }
 
-/// Returns the transaction of a fully signed PSBT, which was read from `file`.
+/// Returns the transaction of a fully signed PSBT, which was read from `file`. `number` is its place in a batch, from 1.
 ///
 /// # Errors
 /// As [`finalize`].
-pub fn final_transaction(file: &str, psbt: Psbt) -> Result<Transaction, Failure> {
+pub fn final_transaction(
+    file: &str,
+    psbt: Psbt,
+    number: Option<usize>,
+) -> Result<Transaction, Failure> {
     let lacks_coins = psbt
         .inputs
         .iter()
@@ -307,6 +311,13 @@ pub fn final_transaction(file: &str, psbt: Psbt) -> Result<Transaction, Failure>
     let (_, transaction) = psbt::finalize(psbt).map_err(|error| {
         let failure = Failure::from(error);
         let file = quote_file(file);
+        if let Some(number) = number {
+            return failure.about(&format!("PSBT {number} of the batch")).hint(if lacks_coins {
+                "the signer returned its signatures only; `psbt combine` restores the rest, for one line of the batch at a time".to_owned()
+            } else {
+                format!("`synod-wallet psbt inspect {file}` shows the missing signatures; have the next signer sign the same file")
+            });
+        }
         failure.hint(if lacks_coins {
             format!("the signer returned its signatures only; `synod-wallet psbt combine ORIGINAL {file}` restores the rest")
         } else {

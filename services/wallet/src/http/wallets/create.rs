@@ -105,6 +105,13 @@ async fn make(
                     .await?
             };
             warnings.extend(made.found.iter().filter_map(stake_note));
+            let restore = made.wallet.hot().restore().await;
+            if restore.is_ok_and(|it| it.is_open() && !it.is_unsynced()) {
+                warnings.push(format!(
+                    "these seed words were used before, so a restore is open; GET /v1/wallets/{}/reconciliation lists its steps",
+                    body.name
+                ));
+            }
             NewWalletBody {
                 wallet: wallet_body(&made.wallet).await?,
                 seed_words: made.new_words.map(|words| words.to_string()),

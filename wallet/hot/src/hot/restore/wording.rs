@@ -60,8 +60,9 @@ impl Wording<'_> {
     /// `last` is the time of the newest spend's block.
     pub(super) fn dismiss_all(&self, count: usize, last: u64) -> StepRequest {
         let date = utc(last + 1);
-        let spends = counted(count, "earlier transaction");
-        let condition = format!("no application will repeat what {spends} of these keys paid");
+        let spends = counted(count, "transaction");
+        let condition =
+            format!("no application will repeat a request that was paid earlier ({spends})");
         when(
             &condition,
             self.answer(
@@ -77,8 +78,9 @@ impl Wording<'_> {
             format!(" The last that was paid has index {index}, and unpaid ones may lie above it.")
         });
         let detail = &format!(
-            "Import the labels of the addresses that the wallet lacks, because the events of deposits follow this step. Then give an \
-             index above that of every address that was ever issued.{paid}"
+            "If the wallet lacks labels of your addresses, import them first, so that the events of deposits have them: \
+             `label import FILE`, or POST /v1/wallets/{}/labels. Then give an index above that of every address that was ever issued.{paid}",
+            self.name
         );
         let request = self.request("POST .../addresses", "address new --min-index INDEX");
         let request = with_body(request, json!({"min_index": "INDEX"}));
@@ -222,7 +224,7 @@ impl Wording<'_> {
             "payout add --to ADDRESS:AMOUNT --request-id KEY",
         );
         let payment = self.repetition(
-            "it has paid a payment or PSBT with a key",
+            "it has paid a payment or PSBT that had an idempotency key (request id)",
             "POST .../payments?restored=true",
             "send RECIPIENTS --request-id KEY --restored",
         );
