@@ -278,6 +278,7 @@ mod tests {
     use axum::body::{Body, to_bytes};
     use axum::http::Request;
     use tower::ServiceExt as _;
+    use utoipa::Modify as _;
 
     use super::*;
 
@@ -295,7 +296,10 @@ mod tests {
 
     fn app() -> App {
         let routes = OpenApiRouter::new().routes(crate::idempotent(crate::routes!(show, ring)));
-        App::new(OpenApi::default(), &Limits::default()).routes(routes)
+        let guide = "walkthrough = ''\nsections = [{ operations = ['ring'] }]";
+        let mut document = OpenApi::default();
+        crate::docs::Guide::new(guide, "{}").modify(&mut document);
+        App::new(document, &Limits::default()).routes(routes)
     }
 
     async fn body(router: &Router, method: &str, path: &str) -> String {
