@@ -21,7 +21,7 @@ VECTORS = pathlib.Path(os.environ.get("SYNOD_VECTORS") or ROOT.parent / "shared"
 COMMITTED = ROOT / "testing" / "released"
 # The oldest first. From 0.6.0 on, a release has two sets: one by its commit, and one by its version.
 SETS = ["82bae49", "7ddf885", "eaeb0ee3", "6e8a08b9", "4a06b028", "d3c0c8a3", "0.6.0", "9829c410", "0.7.0", "f95d1cf8", "0.8.0"]
-SETS += ["64d847f9", "0.9.0", "60f1bf88", "0.10.0"]
+SETS += ["64d847f9", "0.9.0", "60f1bf88", "0.10.0", "0.11.0"]
 # These have only the archives of the engines, and `cold`.
 PARTIAL = ["60f1bf88"]
 FOLDERS = {name: COMMITTED / name if "." in name else VECTORS / f"released-{name}" for name in SETS}
